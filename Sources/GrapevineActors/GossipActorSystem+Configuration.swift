@@ -3,51 +3,58 @@
 import Grapevine
 
 extension GossipActorSystem {
-  /// The limits and times of an actor system.
+  /// The limits and timeouts of an actor system.
   public struct Configuration: Sendable {
-    /// The time after which a remote call throws `timedOut`; `withCallTimeout` sets another for some calls.
+    /// How long a remote call waits for its reply before it throws `timedOut`.
     ///
-    /// Default: 30 s, chosen here: longer than the cluster needs to detect a failure, which is reported as
-    /// such.
+    /// Use `withCallTimeout` to override it for individual calls. Default: 30 s, longer than failure
+    /// detection takes, so that a failed member is reported as a failure rather than a timeout.
     public var callTimeout = Duration.seconds(30)
 
-    /// The most calls in progress, in each direction. Further calls throw `overloaded`, unless their member has less than an
-    /// equal share: a slow member cannot take the room of others.
+    /// The maximum number of calls in progress, in each direction.
     ///
-    /// Default: 10,000, chosen here: a second's calls of a busy server.
+    /// At the limit, new calls throw `overloaded`, unless their member uses less than an equal share. A slow
+    /// member therefore cannot block calls to other members.
+    ///
+    /// Default: 10,000, one second of calls on a busy server.
     public var callLimit = 10_000
 
-    /// The most watches of remote actors, in each direction. Further watches wait.
+    /// The maximum number of watches on remote actors, in each direction. Further watches wait.
     ///
-    /// Default: 50,000, chosen here: their replies fit into the queue of one member.
+    /// Default: 50,000, so that all their replies fit into the queue for one member.
     public var watchLimit: Int = 50_000
 
-    /// The most entities that run on this member. Calls that would start another throw `overloaded`.
+    /// The maximum number of entities that run on this member. A call that would start another entity throws
+    /// `overloaded`.
     ///
-    /// Default: 1,000,000, chosen here: under a gigabyte.
+    /// Default: 1,000,000, which needs less than a gigabyte.
     public var entityLimit: Int = 1_000_000
 
-    /// How long `GossipNode.leave` waits for running calls; zero for not at all.
+    /// How long `GossipNode.leave` waits for running calls during a graceful shutdown; zero disables the
+    /// wait.
     ///
-    /// Default: 10 s, chosen here: a third of the time until Kubernetes kills a pod (`terminationGracePeriodSeconds`).
+    /// Default: 10 s, a third of the time after which Kubernetes kills a pod
+    /// (`terminationGracePeriodSeconds`).
     public var drainTimeout: Duration = .seconds(10)
 
-    /// The most bytes of calls in progress and of unsent replies, in each direction. It is shared as `callLimit` is.
+    /// The maximum total size of calls in progress and unsent replies, in bytes, in each direction.
     ///
-    /// Default: 256 MiB, chosen here: four of the longest messages.
+    /// Members share it in the same way as `callLimit`. Default: 256 MiB, enough for four messages of the
+    /// maximum size.
     public var byteLimit = 256 << 20
 
-    /// The most names that this system's actors are published under; each is a tuple at every member.
+    /// The maximum number of names under which this system's actors are published.
     ///
-    /// Default: 4,096, chosen here: 64 such members fill the map of tuples.
+    /// Each name is stored as a tuple on every member. Default: 4,096, so 64 members at this limit would fill
+    /// the map.
     public var publicationLimit = 4_096
 
-    /// The executor on which calls from other members run.
+    /// The executor that runs calls from other members.
     ///
-    /// `GossipNode.executor` saves two changes of thread for each call. Use it only when no function blocks or computes
-    /// for long: the node does nothing else meanwhile.
+    /// `GossipNode.executor` saves two thread switches for each call. Use it only if no distributed function
+    /// blocks or computes for long, because the node cannot do anything else meanwhile.
     ///
-    /// Default: Swift's global pool, chosen here: a slow function must not delay the detection of failures.
+    /// Default: Swift's global thread pool, so that a slow function cannot delay failure detection.
     public var executor: (any TaskExecutor)?
 
     /// Creates the default configuration.

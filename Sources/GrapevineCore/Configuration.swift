@@ -1,12 +1,14 @@
 // All limits and timeouts of a node.
 
-/// The configuration of a node.
+/// The protocol settings of a node: limits, timeouts and algorithms.
 ///
-/// It bounds the size of every table, so `memoryBound` can be computed from it.
+/// The defaults suit most clusters. With a `GossipNode`, you change these settings through the `core`
+/// property of its configuration. The settings limit the size of every table, and `memoryBound` computes the
+/// resulting memory limit.
 ///
 /// ## Topics
 ///
-/// ### Parts
+/// ### Settings by feature
 ///
 /// - ``MembershipRules``
 /// - ``TupleRules``
@@ -26,22 +28,24 @@
 ///
 /// - ``ConfigurationError``
 public struct Configuration: Sendable, Equatable {
-  /// The cluster's name. Nodes with different names ignore each other. It is not a secret.
+  /// The name of the cluster. Nodes with different cluster names ignore each other.
   ///
-  /// Default: empty, chosen here: one cluster needs no name.
+  /// Set it to keep clusters on the same network apart, such as staging and production. The name is not a
+  /// secret. Default: empty.
   public var clusterName = ""
 
-  /// A second name that the node accepts from other members, while the cluster's name changes. It sends only `clusterName`.
+  /// A second cluster name that the node accepts from other members, for renaming a running cluster.
   ///
-  /// Default: nil, chosen here: a cluster has one name.
+  /// The node always sends `clusterName`. Default: nil.
   public var otherClusterName: String?
 
-  /// The bytes that tuples and the large messages of others may use together, besides their own limits; at least 1 MiB.
+  /// A shared memory limit, in bytes, for tuples and for large messages from other members; at least 1 MiB.
   ///
-  /// Further tuples are refused, and large messages wait. A store of tuples opens whole in any case. Ordered messages
-  /// beyond the defaults of `OrderRules` may use half of what is free.
+  /// It applies in addition to the separate limits for tuples and large messages. When the limit is reached,
+  /// new tuples are refused and large messages wait. A tuple store is always loaded in full. Ordered messages
+  /// that exceed the default limits of `OrderRules` may use half of the free memory.
   ///
-  /// Default: nil for no such limit, chosen here: a library does not know the program's other needs.
+  /// Default: nil (no shared limit), because the library cannot know how much memory your program needs.
   public var memoryBudget: Int?
 
   /// Whether the driver has a store of tuples, with which they count twice towards `memoryBudget`.
@@ -54,232 +58,275 @@ public struct Configuration: Sendable, Equatable {
   /// What the driver knows about its socket.
   package var host: HostFacts = HostFacts()
 
-  /// The maximum size of a datagram that leaves the host, in bytes; 512 to 2,048, the limit of transports.
+  /// The maximum size of a datagram that leaves the host, in bytes; 512 to 2,048.
   ///
-  /// Default: 1,200, chosen here: the size that QUIC requires every path to carry (RFC 9000 §14).
+  /// Transports support at most 2,048 bytes. Default: 1,200, the size that QUIC requires every path to carry
+  /// (RFC 9000 §14).
   public var datagramLimit = 1_200
 
-  /// The maximum number of messages in one datagram; 1 disables packing.
+  /// The maximum number of messages batched into one datagram; 1 disables batching.
   ///
-  /// Default: no limit but the datagram, chosen here: full packets cost the least.
+  /// Default: as many as fit, because full datagrams are the most efficient.
   public var messagesPerDatagram = Int.max
 
-  /// How the node selects its neighbours.
+  /// The algorithm that selects the node's neighbours.
   ///
-  /// Default: HyParView, chosen here: few links, which survive most failures (Leitão et al., DSN 2007 §5).
+  /// Default: HyParView, which needs few links and survives most failures (Leitão et al., DSN 2007 §5).
   public var overlay = OverlayKind.hyParView
 
-  /// Whether the node prefers near neighbours, so that a message crosses once to each region of the cluster.
+  /// Whether the node prefers nearby neighbours, so that a message is sent to each region only once.
   ///
-  /// The tag `region` holds a member's location; `region` sets both. Requires the list of members, HyParView
-  /// or a full view, and Plumtree. Default: no, chosen here: a cluster in one place has nothing to gain.
+  /// Enable it for a cluster that spans regions. The tag `region` stores a member's location, and setting
+  /// `region` sets both the tag and this option. The option requires `membership`, Plumtree, and either
+  /// HyParView or a full view.
+  ///
+  /// Default: `false`, because a cluster in one location gains nothing.
   public var prefersNear = false
 
-  /// How messages are disseminated.
+  /// The algorithm that spreads broadcasts through the cluster.
   ///
-  /// Default: Plumtree, chosen here: one copy for each member (Leitão et al., SRDS 2007 §5).
+  /// Default: Plumtree, which sends one copy to each member (Leitão et al., SRDS 2007 §5).
   public var broadcast = BroadcastStrategy.plumtree
 
-  /// Rumour mongering by `.eager`: the maximum number of neighbours to which a message is pushed.
+  /// The maximum number of neighbours to which the `.eager` strategy pushes a message.
   ///
-  /// Default: 8, chosen here: more than the default view. Pushing to every neighbour but the sender is
-  /// HyParView's flooding (Leitão et al., DSN 2007 §4.1). Fewer make it random rumour mongering (Demers et
-  /// al., PODC 1987 §1.4), in which repair serves the members that were left out.
+  /// Pushing to every neighbour except the sender is HyParView's flooding (Leitão et al., DSN 2007 §4.1). A
+  /// lower value results in random rumour mongering (Demers et al., PODC 1987 §1.4), and members that the
+  /// push skipped fetch the message through repair.
+  ///
+  /// Default: 8, which exceeds the default number of neighbours.
   public var fanout = 8
 
-  /// Rumour mongering by `.eager`: the hop limit for pushing a message; 1 to 15. Repair has no such limit.
+  /// The maximum number of hops over which the `.eager` strategy pushes a message; 1 to 15.
   ///
-  /// Default: 15, chosen here: the greatest number on the wire. A view of 5 reaches 10^6 members in 10 hops.
+  /// Repair has no hop limit. Default: 15, the highest value that the wire format allows. With 5 neighbours
+  /// each, a message reaches 10^6 members in 10 hops.
   public var rounds = 15
 
-  /// HyParView: neighbours a node wants, the size of its active view; 1 to 56.
+  /// The number of neighbours that the node aims for (HyParView's active view size); 1 to 56.
   ///
-  /// Default: 5 = log10(n) + 1 at the 10,000 nodes of HyParView (Leitão et al., DSN 2007 §5.1).
+  /// Default: 5, which is log10(n) + 1 for the 10,000 nodes in the HyParView paper (Leitão et al., DSN 2007
+  /// §5.1).
   public var viewTarget = 5
 
-  /// The maximum number of neighbours; at least `viewTarget`, at most 56. Two more links may stay open while they are drained, or
-  /// while no other path joins their ends.
+  /// The maximum number of neighbours; from `viewTarget` to 56.
   ///
-  /// Default: 5, as `viewTarget` (Leitão et al., DSN 2007 §5.1). A full view needs as many as the cluster has
-  /// members.
+  /// Two extra links may stay open while they drain, or while no other path connects their ends. For a full
+  /// view, set it to the size of the cluster.
+  ///
+  /// Default: 5, the same as `viewTarget` (Leitão et al., DSN 2007 §5.1).
   public var viewCapacity = 5
 
-  /// Other members remembered, to become neighbours when one is lost: HyParView's passive view.
+  /// The number of members that the node remembers as replacements for lost neighbours (HyParView's passive
+  /// view size).
   ///
-  /// Default: 30, as HyParView (Leitão et al., DSN 2007 §5.1).
+  /// Default: 30, as in HyParView (Leitão et al., DSN 2007 §5.1).
   public var passiveCapacity = 30
 
-  /// HyParView: hops of a newcomer's walk, ARWL; 1 to 16.
+  /// The length in hops of a new member's random walk (HyParView's ARWL); 1 to 16.
   ///
-  /// Default: 6, as HyParView (Leitão et al., DSN 2007 §5.1).
+  /// Default: 6, as in HyParView (Leitão et al., DSN 2007 §5.1).
   public var activeWalkLength = 6
 
-  /// HyParView: hops before the end of a walk at which the newcomer is remembered, PRWL.
+  /// How many hops before the end of its random walk a new member is added to a passive view (HyParView's
+  /// PRWL).
   ///
-  /// Default: 3, as HyParView (Leitão et al., DSN 2007 §5.1).
+  /// Default: 3, as in HyParView (Leitão et al., DSN 2007 §5.1).
   public var passiveWalkLength = 3
 
-  /// HyParView: neighbours named in a shuffle, k_a.
+  /// The number of neighbours listed in a shuffle (HyParView's k_a).
   ///
-  /// Default: 3, as HyParView (Leitão et al., DSN 2007 §5.1).
+  /// Default: 3, as in HyParView (Leitão et al., DSN 2007 §5.1).
   public var shuffleActiveCount = 3
 
-  /// HyParView: other known members named in a shuffle, k_p; with `shuffleActiveCount` at most 8.
+  /// The number of passive-view members listed in a shuffle (HyParView's k_p).
   ///
-  /// Default: 4, as HyParView (Leitão et al., DSN 2007 §5.1).
+  /// The sum of this value and `shuffleActiveCount` must not exceed 8. Default: 4, as in HyParView (Leitão et
+  /// al., DSN 2007 §5.1).
   public var shufflePassiveCount = 4
 
-  /// The maximum number of streams (an origin and a delivery level) that are tracked; at least 8.
+  /// The maximum number of message streams that the node tracks; at least 8.
   ///
-  /// Beyond that, the longest idle stream is evicted. Its floor is kept, so that its messages are not delivered again.
-  /// Beyond 8,192 streams, or a quarter of a larger capacity, the table only grows for members and active senders.
-  /// Default: 32,768, chosen here: two for each member that `membership.capacity` allows. Memory is allocated as streams are
-  /// used: 1.4 KiB for an active one.
+  /// A stream consists of the messages of one sender at one delivery level. When the table is full, the node
+  /// evicts the stream that has been idle longest, but remembers its position so that its messages are not
+  /// delivered again. Beyond 8,192 streams, or a quarter of a larger capacity, the table grows only for
+  /// members and active senders.
+  ///
+  /// Default: 32,768, two for each member that `membership.capacity` allows. Memory is allocated on demand:
+  /// 1.4 KiB for each active stream.
   public var streamCapacity = 32_768
 
-  /// How far an origin's messages may run ahead of the oldest missing one; a power of two from 64 to 65,536.
+  /// How many sequence numbers a sender's messages may be ahead of its oldest missing message; a power of two
+  /// from 64 to 65,536.
   ///
-  /// Default: 8,192, chosen here: about 450 full datagrams of small messages, more than a round trip holds.
+  /// Default: 8,192, about 450 full datagrams of small messages, which is more than one round trip carries.
   public var sequenceWindow = 8_192
 
-  /// The bytes of messages that are kept for members that are away: short, long and large ones, each with 32 bytes more. At most 2^40.
+  /// The retention limit: how many bytes of messages the node retains so that offline members can catch up;
+  /// at most 2^40.
   ///
-  /// Within this budget, `logBytes`, `logMessages` and `TransferRules.linger` do not limit what is kept. What exceeds them is released
-  /// after five minutes, and yields to all else within `memoryBudget`. Members may have different budgets. With a budget, a newcomer
-  /// fetches 4 MiB of history at most, behind new messages, and does not wait for history that it skips.
+  /// Size it for the whole cluster's traffic during an outage. For example, 64 MiB covers two minutes at 500
+  /// kB a second. Messages of every size count, each with 32 bytes of overhead. Members may use different
+  /// limits.
   ///
-  /// Default: nil, as in earlier releases: only the log and the table of transfers keep messages. Agents use 64 MiB.
+  /// Within this limit, the node retains messages beyond `logBytes`, `logMessages` and
+  /// `TransferRules.linger`. These extra messages are discarded after five minutes, or earlier if anything
+  /// else needs their share of `memoryBudget`.
+  ///
+  /// When this limit is set, a new member fetches at most 4 MiB of history, at a lower priority than new
+  /// messages, and does not wait for history that it skips.
+  ///
+  /// Default: nil, so only the message log and the table of transfers retain messages. Agents use 64 MiB.
   public var keptBytes: Int?
 
-  /// Whether a node with a data directory writes the messages that it keeps there when it leaves, unencrypted and readable by the
-  /// directory's owner only. The next start reads and removes them.
+  /// Whether the node saves its retained messages to its data directory when it leaves.
   ///
-  /// Default: yes, chosen here: a rolling deploy would otherwise erase what an absent member needs.
+  /// The messages are saved unencrypted, and only the directory's owner can read them. The node loads and
+  /// deletes them at its next start. Without a data directory, nothing is saved.
+  ///
+  /// Default: `true`, because a rolling deploy would otherwise erase messages that an offline member needs.
   public var savesLog: Bool = true
 
   /// Whether ordered messages wait for the history before them. Otherwise a node with `keptBytes` skips all history that has an order.
   package var waitsForHistory: Bool = true
 
-  /// Payload bytes of the log, which senders wait for; a power of two from 1 KiB to 2 GiB, and no less than a datagram.
+  /// The payload capacity of the message log, in bytes; a power of two from 1 KiB to 2 GiB, and at least one
+  /// datagram.
   ///
-  /// This node's messages that a neighbour lacks use at most a third of it, and of `logMessages`. The rest is
-  /// for the messages of others. Beyond that `broadcast` throws `BroadcastError.wouldBlock`. A message of more than a
-  /// sixteenth of it, or of 256 KiB, travels as a transfer.
+  /// The message log stores recent messages for retransmission, and applies back pressure to senders. This
+  /// node's own messages that a neighbour is still missing may fill a third of `logBytes` and of
+  /// `logMessages`; the rest is reserved for messages from other members. Beyond that third, `Node.broadcast`
+  /// throws `BroadcastError.wouldBlock`, and `GossipNode.broadcast` waits.
   ///
-  /// Default: 4 MiB, chosen here: 30 s of 1,000 messages of 100 bytes a second.
+  /// A message larger than a sixteenth of the log, or larger than 256 KiB, is sent as a transfer instead.
+  ///
+  /// Default: 4 MiB, enough for 30 s at 1,000 messages of 100 bytes a second.
   public var logBytes = 4 << 20
 
-  /// Messages in the log; a power of two from 16 to 2^24.
+  /// The maximum number of messages in the message log; a power of two from 16 to 2^24.
   ///
-  /// Default: 32,768, chosen here: matches 4 MiB of 128-byte messages.
+  /// Default: 32,768, which matches 4 MiB of 128-byte messages.
   public var logMessages = 32_768
 
-  /// Plumtree: how long to wait on eager links for a message that only lazy neighbours announced, before one
-  /// of them is grafted.
+  /// How long Plumtree waits for a message that only lazy neighbours have announced, before it grafts one of
+  /// these neighbours into the broadcast tree.
   ///
-  /// Default: 150 ms, chosen here: a lost push is repaired within the tree in about 60 ms; one that was lost
-  /// twice, in twice that.
+  /// Default: 150 ms. The tree repairs a lost push in about 60 ms, and a push that was lost twice in about
+  /// 120 ms.
   public var graftTimeout = Duration.milliseconds(150)
 
-  /// Plumtree: hops by which a lazy neighbour's path must be shorter to replace the eager one; 1 to 15.
+  /// How many hops shorter a lazy neighbour's path must be for Plumtree to replace the eager neighbour; 1 to
+  /// 15.
   ///
-  /// Default: 7, as Plumtree (Leitão et al., SRDS 2007 §4).
+  /// Default: 7, as in Plumtree (Leitão et al., SRDS 2007 §4).
   public var optimisationThreshold = 7
 
-  /// The delay from a change to the digest that announces it to neighbours. Digests include Plumtree's IHAVE.
+  /// How long the node waits after a change before it sends its neighbours a digest.
   ///
-  /// Default: 40 ms, chosen here: TCP's usual delayed acknowledgement; pushes have arrived by then.
+  /// A digest summarizes which messages the node has received, and serves as Plumtree's IHAVE. Default:
+  /// 40 ms, like TCP's usual delayed acknowledgement. Pushed messages have arrived by then.
   public var digestDelay = Duration.milliseconds(40)
 
-  /// The delay before a missing message is requested, in case it is only late.
+  /// How long the node waits before it requests a missing message, in case the message is only delayed.
   ///
-  /// Default: 5 ms, chosen here: reordering on a path is rarely wider.
+  /// Default: 5 ms, because networks rarely reorder packets by more.
   public var reorderGrace = Duration.milliseconds(5)
 
-  /// The timeout after which a repair request is retried at another neighbour; doubles up to one second.
+  /// The timeout after which the node requests a missing message from another neighbour.
   ///
-  /// Default: 60 ms, chosen here: above most round trips; measured ones replace it when longer.
+  /// The timeout doubles with each retry, up to one second. Default: 60 ms, longer than most round trips. If
+  /// the measured round trip is longer, the node uses the measurement instead.
   public var repairTimeout = Duration.milliseconds(60)
 
-  /// The timeout after which a gap that no neighbour can fill is reported. A neighbour that is still fetching the message is
-  /// waited for up to six times as long.
+  /// The timeout after which the node reports a gap for a missing message that no neighbour can supply.
   ///
-  /// Default: 5 s, chosen here: enough to find another neighbour.
+  /// If a neighbour is still fetching the message, the node waits up to six times as long. Default: 5 s,
+  /// enough to find another neighbour.
   public var gapPatience = Duration.seconds(5)
 
-  /// Whether messages that were sent before this member first joined are delivered, as far as the logs of its
-  /// neighbours hold them. `DeliveryTraits.history` marks them. Otherwise they are forwarded and not delivered.
+  /// Whether the node delivers history: messages that were sent before this member first joined.
   ///
-  /// Default: yes, chosen here: a newcomer then has the latest messages of the others.
+  /// History is limited to the messages that neighbours still retain, and is marked with
+  /// `DeliveryTraits.history`. If `false`, the node forwards history but does not deliver it.
+  ///
+  /// Default: `true`, so that a new member sees the cluster's latest messages.
   public var deliversHistory = true
 
-  /// How long a slow neighbour may stall the others.
+  /// How long a slow neighbour may stall the other members.
   ///
-  /// Members that forward a message wait an eighth less for each hop that it has travelled, and at least half as long.
+  /// A member that forwards a message waits an eighth less for each hop that the message has travelled, but
+  /// at least half of this time.
   ///
-  /// Default: 5 s, chosen here: as long as `linkTimeout`.
+  /// Default: 5 s, the same as `linkTimeout`.
   public var stallLimit = Duration.seconds(5)
 
-  /// How long senders wait for a member that stays two seconds behind their messages, or half a second with a large
-  /// backlog. After that it is left behind, and reports gaps once the logs have moved on. Give all members the same value.
+  /// How long a slow consumer may apply back pressure before senders stop waiting for it.
   ///
-  /// Default: nil, as in earlier releases: they wait for as long as it makes progress.
+  /// A member is slow while it lags by two seconds, or by half a second with a large backlog. Once senders
+  /// stop waiting, the slow member reports gaps for messages that are no longer retained. Use the same value
+  /// on all members.
+  ///
+  /// Default: nil, so senders wait for as long as the slow member makes progress.
   public var slowMemberLimit: Duration?
 
-  /// The silence after which a neighbour may be sent a keepalive. Idle neighbours alternate in sending them.
+  /// How long a link may be idle before the node sends a keepalive. The two neighbours take turns sending
+  /// them.
   ///
-  /// Default: 1 s, the protocol period of SWIM's implementations (Lifeguard, arXiv 1707.00788 §V).
+  /// Default: 1 s, the protocol period of SWIM implementations (Lifeguard, arXiv 1707.00788 §V).
   public var keepaliveInterval = Duration.seconds(1)
 
-  /// The timeout from the first unanswered keepalive until the link is closed.
+  /// How long after the first unanswered keepalive the node closes a link.
   ///
   /// A neighbour that answers no probe is dropped earlier, after timeouts derived from the measured round
-  /// trip and loss. Default: 5 s, chosen here: five keepalives.
+  /// trip and packet loss. Default: 5 s, or five keepalives.
   public var linkTimeout = Duration.seconds(5)
 
-  /// Time between shuffles, which mix the members' passive views: HyParView's cycle.
+  /// The interval between shuffles, in which members exchange parts of their passive views (HyParView's
+  /// cycle).
   ///
-  /// Default: 10 s, chosen here: HyParView (Leitão et al., DSN 2007) leaves it open.
+  /// Default: 10 s. HyParView (Leitão et al., DSN 2007) does not specify a value.
   public var shuffleInterval = Duration.seconds(10)
 
-  /// Time between attempts to find members that were lost, or better mixed neighbours.
+  /// The interval between attempts to reach lost members, or to find a better mix of neighbours.
   ///
-  /// Default: 5 s, chosen here: two halves of a cluster find each other within seconds of a healed partition.
+  /// Default: 5 s, so that the two sides of a healed partition reconnect within seconds.
   public var exploreInterval = Duration.seconds(5)
 
-  /// The initial timeout for the reply to a handshake; doubles with each attempt.
+  /// The initial timeout for the reply to a handshake. It doubles with each attempt.
   ///
-  /// Default: 200 ms, chosen here: above most round trips.
+  /// Default: 200 ms, longer than most round trips.
   public var handshakeTimeout = Duration.milliseconds(200)
 
-  /// Attempts of each step of a handshake.
+  /// The number of attempts for each step of a handshake.
   ///
-  /// Default: 6, chosen here: at 30 % loss each way, fewer than one in fifty fail.
+  /// Default: 6. With 30 % packet loss in each direction, fewer than one in fifty fail.
   public var handshakeAttempts = 6
 
-  /// The timeout for joining while no contact answers; any length, `.seconds(Int64.max)` for ever.
+  /// How long the node tries to join while no seed answers.
   ///
-  /// Default: 15 s, chosen here: two rounds of attempts at every contact.
+  /// Use `.seconds(Int64.max)` to retry forever. Default: 15 s, enough for two rounds of attempts at every
+  /// seed.
   public var joinTimeout = Duration.seconds(15)
 
-  /// Whether a new cluster is ready only once every contact is one of its members.
+  /// Whether a new cluster becomes ready only after every seed has joined it.
   ///
-  /// Then all machines can have the same contacts, and none begins a second, empty cluster while the first one is silent. Nodes
-  /// that meet a ready member, or have a store of the cluster's tuples, wait for no contact.
+  /// Enable it if all machines share one list of seeds. It prevents new members from bootstrapping a second,
+  /// empty cluster while the existing cluster is unreachable. A node does not wait for the seeds if it meets
+  /// a ready member, or if its store contains the cluster's tuples.
   ///
-  /// Default: false, chosen here: programs of earlier releases start without all of their contacts.
+  /// Default: `false`, because programs written for earlier releases expect to start while some seeds are
+  /// down.
   public var waitsForContacts: Bool = false
 
   /// The time after which a node begins without contacts that have neither answered nor refused its keys; nil for never. A node
   /// whose store lacks the cluster's tuples never does. It continues to ask its contacts, and `joinTimeout` does not end its wait sooner.
   package var servesAloneAfter: Duration?
 
-  /// How long `leave` waits for neighbours to receive the messages that they lack.
+  /// How long `leave` waits for neighbours to receive the messages that they are missing.
   ///
-  /// Unless a program sets it, it lasts six round trips at least, and begins anew whenever neighbours receive more, for up to
-  /// a minute in all.
-  ///
-  /// Default: 2 s, chosen here: several repair round trips.
+  /// Default: 2 s, enough for several repair round trips. Unless you set this property, the timeout adapts:
+  /// it lasts at least six round trips, and restarts whenever neighbours make progress, for up to a minute in
+  /// total.
   public var leaveTimeout = Duration.seconds(2) { didSet { leaveLimit = leaveTimeout } }
 
   /// How long `leave` waits for messages at most, while neighbours keep receiving.
@@ -290,46 +337,48 @@ public struct Configuration: Sendable, Equatable {
   /// Whether `leave` waits for `leaveLimit` while no other member has some of this node's messages, and others may be running.
   package var insistsOnHandover: Bool = false
 
-  /// The list of members: the parameters of SWIM and Lifeguard; nil for a node that keeps no list.
+  /// The settings for membership and failure detection (SWIM and Lifeguard); nil disables the member list.
   ///
-  /// Default: a list, chosen here: most programs need the other members.
+  /// Default: enabled, because most programs need to know the other members.
   public var membership: MembershipRules? = MembershipRules()
 
-  /// The map of tuples; nil for a node that neither stores nor forwards tuples.
+  /// The settings for tuples, the replicated key-value map; nil if the node should neither store nor forward
+  /// tuples.
   ///
-  /// Default: a map, chosen here: an empty one costs next to nothing.
+  /// Default: enabled, because an empty map costs almost nothing.
   public var tuples: TupleRules? = TupleRules()
 
-  /// Messages to single members, questions and receipts; nil for a node that neither sends nor answers any.
-  /// They need the list of members.
+  /// The settings for direct messages, request/reply and delivery receipts; nil disables all three.
   ///
-  /// Default: on, chosen here: they cost nothing until they are used.
+  /// These features require `membership`. Default: enabled, because they cost nothing until you use them.
   public var direct: DirectRules? = DirectRules()
 
-  /// Order and topics: limits for messages that wait for others, and for subscriptions.
+  /// The limits for ordered delivery and for topic subscriptions.
   ///
-  /// Default: `OrderRules()`, chosen here: the tables cost nothing until ordered messages arrive.
+  /// Default: `OrderRules()`. Its tables cost nothing until ordered messages arrive.
   public var order = OrderRules()
 
-  /// Large messages; nil for a node that neither accepts nor forwards any message that exceeds a datagram.
+  /// The settings for large messages; nil if the node should neither accept nor forward messages larger than
+  /// a datagram.
   ///
-  /// Default: up to 64 MiB, chosen here: memory is allocated as they arrive.
+  /// Default: messages of up to 64 MiB. Memory is allocated as they arrive.
   public var transfers: TransferRules? = TransferRules()
 
-  /// How many bytes a second the node may send.
+  /// The bandwidth limits for outgoing traffic.
   ///
-  /// Default: no limit, chosen here: flow control adapts to the capacity of paths and receivers.
+  /// Default: no limit, because flow control adapts to the capacity of the network and of receivers.
   public var sending = SendingRules()
 
-  /// Network coordinates, from which round trips between members are estimated; nil for a node that keeps none. They need
-  /// the list of members.
+  /// The settings for network coordinates, which estimate the latency between members; nil disables them.
   ///
-  /// Default: on, chosen here: they add a few bytes to frames that are sent anyway.
+  /// Coordinates require `membership`. Default: enabled, because they only add a few bytes to existing
+  /// traffic.
   public var coordinates: CoordinateRules? = CoordinateRules()
 
-  /// Compression of large messages and of tuples, for neighbours that have it too: `try .zstd()` of `GrapevineCompression`.
+  /// The compression for large messages and tuples, such as `try .zstd()` from `GrapevineCompression`.
   ///
-  /// Default: none, chosen here: it costs time, and compressed lengths leak information about the content.
+  /// It applies only between neighbours that both enable it. Default: nil, because compression costs CPU
+  /// time, and compressed sizes leak information about the content.
   public var compression: FrameCompression?
 
   /// Whether the node keeps coordinates.
@@ -362,7 +411,8 @@ public struct Configuration: Sendable, Equatable {
 public enum OverlayKind: Sendable, Equatable {
   /// HyParView (Leitão, Pereira, Rodrigues, DSN 2007): a small active and a larger passive view.
   case hyParView
-  /// Every member is a neighbour of every other, up to `Configuration.viewCapacity`: for clusters of up to 57.
+  /// A full mesh: every member is a neighbour of every other member, up to `Configuration.viewCapacity`. For
+  /// clusters of up to 57 members.
   case full
   /// SCAMP (Ganesh, Kermarrec, Massoulié, IEEE ToC 52(2), 2003): partial views that grow with the logarithm of
   /// the cluster. `Configuration.viewCapacity` bounds the links, of arcs in both directions together; the
@@ -370,17 +420,20 @@ public enum OverlayKind: Sendable, Equatable {
   case scamp(ScampRules)
 }
 
-/// How messages are disseminated. On the reliable level, digests and requests repair the losses of each strategy.
+/// How broadcasts spread through the cluster. With every strategy, lost reliable messages are detected
+/// through digests and requested again.
 public enum BroadcastStrategy: Sendable, Equatable {
-  /// Plumtree (Leitão, Pereira, Rodrigues, SRDS 2007): along a tree of eager links, announced on the others.
-  /// Best-effort messages, which nobody repairs, travel as with `eager`.
+  /// Plumtree (Leitão, Pereira, Rodrigues, SRDS 2007): messages are pushed along a tree of eager links, and
+  /// only announced on the remaining links. Best-effort messages are never repaired, so they are sent as with
+  /// `eager`.
   case plumtree
-  /// Rumour mongering at once: a member pushes each new message to up to `Configuration.fanout` neighbours, for
-  /// `Configuration.rounds` hops.
+  /// Immediate rumour mongering: a member pushes each new message to up to `Configuration.fanout` neighbours,
+  /// for up to `Configuration.rounds` hops.
   case eager
-  /// Rumour mongering in cycles (Demers et al., PODC 1987): once a cycle each member contacts one neighbour,
-  /// and spreads new messages until they are found to be known. Digests and requests, which would be faster,
-  /// are delayed until rumours have had time to spread. Best-effort messages travel as by `eager`.
+  /// Rumour mongering in cycles (Demers et al., PODC 1987): in each cycle, a member contacts one neighbour.
+  /// It spreads a new message until it finds that its neighbours already know the message. Repair would be
+  /// faster, so it is delayed until rumours have had time to spread. Best-effort messages are sent as with
+  /// `eager`.
   case rumour(RumourRules)
 }
 
@@ -416,10 +469,11 @@ extension Configuration {
     return overlay == .hyParView || overlay == .full
   }
 
-  /// The node's region, from its tag. Setting it also sets `prefersNear`.
+  /// The node's region, stored in its `region` tag. Setting it also sets `prefersNear`.
   ///
-  /// Members of one region count as near, all others as far. Set it on every member. With `auto`, members
-  /// detect by round trips which others are near.
+  /// Set it on every member. Members in the same region are treated as near each other, and members in
+  /// different regions as far apart. With the value `auto`, members use measured round trips to detect which
+  /// members are near.
   public var region: String? {
     get { membership?.tags["region"] }
     set {
@@ -434,9 +488,10 @@ extension Configuration {
     if case .scamp = overlay { 2 * linkSlots } else { 0 }
   }
 
-  /// The bytes that a node's tables use when all are full, large messages included. An idle node touches few.
+  /// The memory in bytes that the node's tables use when all are full, including large messages. An idle node
+  /// uses only a small part.
   public var memoryBound: Int { Node.bytes(self) }
 
-  /// The longest payload that one message can carry, in bytes.
+  /// The maximum payload size, in bytes, of a message that fits into one datagram.
   public var payloadLimit: Int { datagramLimit &- (Frame.linkHeader + GossipHeader.lengthLimit + 3) }
 }

@@ -38,9 +38,9 @@
 
 /// Encodes and decodes `Codable` values as deterministic CBOR (RFC 8949).
 public enum BinaryCoding {
-  /// Levels of arrays and maps that may be nested, in writing and in reading.
+  /// The maximum nesting depth of arrays and maps, for both encoding and decoding.
   ///
-  /// Default: chosen here. Each level costs a few frames of the stack of the thread that codes.
+  /// Each level uses a few stack frames on the calling thread.
   public static let depthMax = 64
   /// Bytes of one document: offsets are kept in 32 bits.
   public static let documentBytesMax = Int(Int32.max)

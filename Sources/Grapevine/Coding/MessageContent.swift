@@ -1,6 +1,7 @@
 // The contents of messages: bytes, text, and values of its own types.
 
-/// Something to broadcast, to send to a member, or to ask or answer with: bytes, text, or a `GossipMessage`.
+/// Content that you can send in a broadcast, a direct message, a request or a reply: bytes, text or a
+/// `GossipMessage`.
 ///
 /// ## Topics
 ///
@@ -11,9 +12,9 @@
 /// - ``BinaryCoding``
 /// - ``CodingFailure``
 public protocol MessageContent: Sendable {
-  /// Its bytes, as they travel.
+  /// Encodes the content for sending.
   ///
-  /// - Throws: `CodingFailure` when a value cannot be encoded.
+  /// - Throws: `CodingFailure` if the value cannot be encoded.
   func encodedMessage() throws(CodingFailure) -> EncodedMessage
 }
 
@@ -24,7 +25,7 @@ public struct EncodedMessage: Sendable, Equatable {
   /// Whether they begin with the tag of a type, see `MessageEnvelope`.
   public var isTagged: Bool
 
-  /// Creates one of bytes that may have a tag.
+  /// Creates an encoded message from bytes, which may start with a tag.
   @inlinable
   public init(_ bytes: [UInt8], isTagged: Bool = false) { (self.bytes, self.isTagged) = (bytes, isTagged) }
 }

@@ -12,16 +12,16 @@
 
 import Synchronization
 
-/// A value that can be broadcast and received by its type.
+/// A `Codable` value that you can send as a message, and that receivers select by its type.
 ///
 /// ```swift
 /// struct Commit: GossipMessage { var key: String; var value: [UInt8] }
 /// ```
 public protocol GossipMessage: MessageContent, Codable {
-  /// The name under which messages of this type travel: 1 to 255 bytes of UTF-8, the same on every member.
+  /// The name that identifies this type on the wire: 1 to 255 bytes of UTF-8, the same on every member.
   ///
-  /// Default: the type's unqualified name. State it to rename the type, or to keep two types of one name
-  /// apart.
+  /// The default is the type's unqualified name. Declare the tag explicitly to stay compatible when you
+  /// rename the type, or to distinguish two types with the same name.
   static var tag: String { get }
 }
 

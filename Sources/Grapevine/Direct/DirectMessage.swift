@@ -2,57 +2,59 @@
 
 import GrapevineCore
 
-/// Content that a member sent to this one: bytes, text or a typed value.
+/// The content of a direct message, a request or a reply: bytes, text or a typed value.
 public protocol DirectContent {
-  /// Its bytes.
+  /// The raw bytes of the content.
   var payload: [UInt8] { get }
-  /// Whether it is a typed message: a tag and its encoded value, see `MessageEnvelope`.
+  /// Whether the payload is a typed message, consisting of a tag and an encoded value; see `MessageEnvelope`.
   var isTagged: Bool { get }
 }
 
 extension DirectContent {
-  /// The payload as text; bytes that are not UTF-8 become U+FFFD.
+  /// The payload as text. Invalid UTF-8 is replaced with U+FFFD.
   public var text: String { String(decoding: payload, as: UTF8.self) }
 
-  /// Returns the value if this is a typed message of this type; otherwise nil.
+  /// Decodes the payload as the given type. Returns nil if the payload is not a message of that type.
   ///
-  /// - Throws: `CodingFailure` when the tag is this type's and the body does not fit it.
+  /// - Throws: `CodingFailure` if the tag matches the type but the value cannot be decoded.
   public func decode<Value: GossipMessage>(_ type: Value.Type) throws(CodingFailure) -> Value? {
     guard isTagged else { return nil }
     return try MessageEnvelope.decode(type, from: payload)
   }
 }
 
-/// A message to this member alone.
+/// A message that another member sent only to this member.
 public struct DirectMessage: DirectContent, Sendable {
-  /// The sender; `GossipNode.send` accepts it.
+  /// The member that sent the message. Pass it to `GossipNode.send` to respond.
   public let sender: StableID
-  /// The sender's run.
+  /// The sender's process instance.
   public let run: MemberID
-  /// Its bytes.
+  /// The raw bytes of the message.
   public let payload: [UInt8]
-  /// Whether it is a typed message.
+  /// Whether the payload is a typed message.
   public let isTagged: Bool
 }
 
-/// A question of another member.
+/// A request from another member. Reply to it with ``answer(_:)``.
 public struct MemberQuestion: DirectContent, Sendable {
-  /// The member that asks.
+  /// The member that sent the request.
   public let sender: StableID
-  /// The asker's run.
+  /// The sender's process instance.
   public let run: MemberID
-  /// Its bytes.
+  /// The raw bytes of the request.
   public let payload: [UInt8]
-  /// Whether it is a typed message.
+  /// Whether the payload is a typed message.
   public let isTagged: Bool
   let call: UInt64
   let node: WeakNode
 
-  /// Answers with bytes, text or a value, once; returns when the asker has confirmed it.
+  /// Replies with bytes, text or a typed value, and returns once the requester has acknowledged the reply.
   ///
-  /// - Throws: `DirectError`: `notOpen` when the question was already answered or has timed out,
-  ///   `notConnected` when the node has left. `DirectFailure` when the answer did not arrive, as far as is
-  ///   known. `CodingFailure` when a value cannot be encoded. `CancellationError`.
+  /// You can reply to each request only once.
+  ///
+  /// - Throws: `DirectError.notOpen` if the request was already answered or has timed out,
+  ///   `DirectError.notConnected` if the node has left, `DirectFailure` if the reply was not acknowledged,
+  ///   `CodingFailure` if the value cannot be encoded, or `CancellationError`.
   public nonisolated(nonsending) func answer(_ content: some MessageContent) async throws {
     guard let node = node.node else { throw DirectError.notConnected }
     let message = try node.encode(content)
@@ -65,27 +67,27 @@ struct WeakNode: Sendable {
   weak let node: GossipNode?
 }
 
-/// An answer to a question of this member's.
+/// A reply to a request that this member sent.
 public struct MemberAnswer: DirectContent, Sendable {
-  /// The member that answers.
+  /// The member that replied.
   public let sender: StableID
-  /// The answerer's run.
+  /// The process instance that replied.
   public let run: MemberID
-  /// Its bytes.
+  /// The raw bytes of the reply.
   public let payload: [UInt8]
-  /// Whether it is a typed message.
+  /// Whether the payload is a typed message.
   public let isTagged: Bool
 }
 
-/// The answers to a question, in order of arrival.
+/// The replies to a request, in order of arrival.
 ///
-/// Ends when all members that were asked have answered, on timeout, or when the node leaves. It supports one
-/// reader, and the question ends when that stops reading.
+/// The sequence finishes when every addressed member has replied, when the request times out, or when the
+/// node leaves. It supports one reader. If you stop reading, the node closes the request.
 public struct MemberAnswers: AsyncSequence, Sendable {
-  /// The element.
+  /// A reply.
   public typealias Element = MemberAnswer
 
-  /// The members that could answer, as far as the node knew when it asked.
+  /// The number of members that could reply, according to the member list when the request was sent.
   public let expected: Int
   let stream: AsyncStream<MemberAnswer>
 
@@ -93,15 +95,15 @@ public struct MemberAnswers: AsyncSequence, Sendable {
   public func makeAsyncIterator() -> AsyncStream<MemberAnswer>.Iterator { stream.makeAsyncIterator() }
 }
 
-/// Messages or questions to this member, in order of arrival. Each is delivered to one reader.
+/// Incoming direct messages or requests, in order of arrival. Each element goes to one reader.
 ///
-/// While 1,024 of them or 64 MiB are queued for readers, the node acknowledges no more, and senders wait.
-/// Before the first reader exists, the oldest are dropped instead; `GossipNode.Statistics.unread` counts
-/// them.
+/// If 1,024 elements or 64 MiB are waiting to be read, the node stops acknowledging new elements, which
+/// applies back pressure to the senders. Before the first reader exists, the node drops the oldest elements
+/// instead, and counts them in `GossipNode.Statistics.unread`.
 public struct DirectSequence<Element: Sendable>: AsyncSequence, Sendable {
   let mailbox: Mailbox<Element>
 
-  /// Creates an iterator, which from now on has a claim on the elements.
+  /// Creates an iterator. From now on, the node queues elements for it.
   public func makeAsyncIterator() -> Iterator { Iterator(reading: DirectReading(mailbox)) }
 
   /// Waits for elements.

@@ -4,35 +4,37 @@ import GrapevineCore
 
 // Messages to one member.
 extension GossipNode {
-  /// The messages that other members sent to this one alone. Ends when the node leaves.
+  /// The messages that other members send only to this member. The sequence finishes when the node leaves.
   public nonisolated var directMessages: DirectSequence<DirectMessage> {
     DirectSequence(mailbox: client.directInbox.messages.general)
   }
 
-  /// Sends bytes, text or a value to one member, straight to its address; returns when that has confirmed it.
+  /// Sends bytes, text or a typed value directly to one member, and returns once that member has acknowledged
+  /// it.
   ///
-  /// The message is resent until then, and delivered once. Waits while too much is unacknowledged.
+  /// The node retransmits the message until it is acknowledged, and the member delivers it at most once. This
+  /// method waits while too many messages are unacknowledged.
   ///
   /// - Parameters:
-  ///   - content: Up to `largeLimit` bytes.
-  ///   - member: `Member.id`, or the `sender` of a message from it.
-  /// - Throws: `DirectError` or `CodingFailure`, and nothing was sent. `DirectFailure` when the member did
-  ///   not confirm it; it may have received it. `CancellationError`; a long message is withdrawn, but the
-  ///   member may have it.
+  ///   - content: The message, up to `largeLimit` bytes.
+  ///   - member: The recipient: a `Member.id`, or the `sender` of a direct message.
+  /// - Throws: `DirectError` or `CodingFailure` if nothing was sent. `DirectFailure` if the member did not
+  ///   acknowledge the message. `CancellationError` if the task is cancelled, which also cancels a large
+  ///   message. After the last two errors, the member may still have received the message.
   public nonisolated(nonsending) func send(_ content: some MessageContent, to member: StableID) async throws {
     let message = try encode(content)
     try await acquainted(with: [member]) { try await sendConfirmed { try $0.send(message, to: member) } }
   }
 
-  /// Sends bytes, text or a value to one member, and reports how much of it has arrived.
+  /// Sends bytes, text or a typed value to one member, and reports the progress.
   ///
   /// - Parameters:
-  ///   - content: Up to `largeLimit` bytes.
-  ///   - member: `Member.id`, or the `sender` of a message from it.
-  ///   - onProgress: Called with the growing number of bytes that the member has received, and their total.
-  ///     It runs on the node's thread and must not block. After the confirmation it runs once more, in the
-  ///     caller's task, with both numbers equal.
-  /// - Throws: As `send` without progress.
+  ///   - content: The message, up to `largeLimit` bytes.
+  ///   - member: The recipient: a `Member.id`, or the `sender` of a direct message.
+  ///   - onProgress: Called with the number of bytes that the member has received so far, and the total. It
+  ///     runs on the node's thread and must not block. After the acknowledgement, it runs once more in your
+  ///     task, with both numbers equal.
+  /// - Throws: The same errors as `send` without `onProgress`.
   public nonisolated(nonsending) func send(
     _ content: some MessageContent, to member: StableID,
     onProgress: @escaping @Sendable (_ bytes: Int, _ total: Int) -> Void
@@ -45,10 +47,12 @@ extension GossipNode {
     onProgress(total, total)
   }
 
-  /// Sends bytes, text or a value to the member that sent a broadcast: `try await node.send("thanks", to: message.sender)`.
+  /// Sends bytes, text or a typed value to the sender of a broadcast.
   ///
-  /// - Throws: as the other `send`, with `DirectError.unknownMember` when the sender has since left, failed
-  ///   or restarted.
+  /// For example: `try await node.send("thanks", to: message.sender)`.
+  ///
+  /// - Throws: The same errors as the other `send` methods, including `DirectError.unknownMember` if the
+  ///   sender has since left, failed or restarted.
   public nonisolated(nonsending) func send(_ content: some MessageContent, to sender: MemberID) async throws {
     let member = try await acquainted(with: []) {
       guard let member = await members.member(sender) else { throw DirectError.unknownMember }
@@ -119,13 +123,14 @@ extension GossipNode {
 
 // Questions.
 extension GossipNode {
-  /// The questions that other members ask this one. Ends when the node leaves. Servers use
-  /// ``answerQuestions(atOnce:_:)``.
+  /// The requests that other members send to this member. The sequence finishes when the node leaves.
+  ///
+  /// To handle requests concurrently, use ``answerQuestions(atOnce:_:)`` instead.
   public nonisolated var questions: DirectSequence<MemberQuestion> {
     DirectSequence(mailbox: client.directInbox.questions.general)
   }
 
-  /// Asks members a question, and returns their answers as they arrive.
+  /// Sends a request to one or more members, and returns their replies as they arrive (request/reply).
   ///
   /// ```swift
   /// for await answer in try await node.ask("load?", of: .tagged(key: "role", value: "web")) {
@@ -134,11 +139,11 @@ extension GossipNode {
   /// ```
   ///
   /// - Parameters:
-  ///   - content: Bytes, text or a value, of up to `largeLimit` bytes.
-  ///   - audience: The members to ask. Named members are asked directly. Other questions are broadcast; their answers
-  ///     are spread over up to a quarter of `time`.
-  ///   - time: How long to accept answers, from a millisecond to a day.
-  /// - Throws: `DirectError` or `CodingFailure`, and no member was asked; `CancellationError`.
+  ///   - content: The request: bytes, text or a typed value, up to `largeLimit` bytes.
+  ///   - audience: The members to ask. A request to specific members is sent to them directly. A request to
+  ///     all members or to a tag is broadcast, and the replies are spread over up to a quarter of `time`.
+  ///   - time: How long to wait for replies, from a millisecond to a day.
+  /// - Throws: `DirectError` or `CodingFailure` if no request was sent, or `CancellationError`.
   public nonisolated(nonsending) func ask(
     _ content: some MessageContent, of audience: Audience = .all, within time: Duration = .seconds(5)
   ) async throws -> MemberAnswers {
@@ -161,14 +166,16 @@ extension GossipNode {
 
 // Receipts.
 extension GossipNode {
-  /// Broadcasts bytes, text or a value to all members, and returns a stream of how many have received it.
+  /// Broadcasts bytes, text or a typed value, and returns a stream of the number of members that have
+  /// received it (delivery receipts).
   ///
-  /// A member counts when it is connected and has the whole message, whether or not its application has read
-  /// it. This node does not count. Once the count is stable, each member counts once. Counts are summed along
-  /// the tree, so that few datagrams carry them. The stream ends on timeout or when the node leaves; a slow
-  /// reader sees only the newest count.
+  /// A member is counted if it is connected and has received the whole message, even if its program has not
+  /// read the message yet. This node is not counted. Once the count is stable, it includes each member
+  /// exactly once. Counts are summed along the broadcast tree, so they need few datagrams.
   ///
-  /// - Throws: as `broadcast`.
+  /// The stream finishes at the timeout, or when the node leaves. A slow reader sees only the latest count.
+  ///
+  /// - Throws: The same errors as `broadcast`.
   public nonisolated(nonsending) func broadcastCounting(
     _ content: some MessageContent, within time: Duration = .seconds(10)
   ) async throws -> AsyncStream<Int> {

@@ -3,7 +3,7 @@
 import GrapevineCore
 
 extension GossipNode {
-  /// Returns the messages of one type that other members send to this one alone. The sequence ends when the node leaves.
+  /// Returns the direct messages of one type, decoded. The sequence finishes when the node leaves.
   public nonisolated func directMessages<Value: GossipMessage>(
     of _: Value.Type
   ) -> TypedDirectSequence<TypedDirectMessage<Value>> {
@@ -13,7 +13,7 @@ extension GossipNode {
     }
   }
 
-  /// Returns the questions of one type that other members ask this one. The sequence ends when the node leaves.
+  /// Returns the requests of one type, decoded. The sequence finishes when the node leaves.
   ///
   /// ```swift
   /// struct Square: GossipMessage { var number: Int }
@@ -31,38 +31,41 @@ extension GossipNode {
   }
 }
 
-/// A decoded message to this member alone.
+/// A decoded message that another member sent only to this member.
 public struct TypedDirectMessage<Value: GossipMessage>: Sendable {
-  /// The sender; `GossipNode.send` accepts it.
+  /// The member that sent the message. Pass it to `GossipNode.send` to respond.
   public let sender: StableID
-  /// The sender's run.
+  /// The sender's process instance.
   public let run: MemberID
   /// The decoded value.
   public let value: Value
 }
 
-/// A decoded question of another member.
+/// A decoded request from another member.
 public struct TypedQuestion<Value: GossipMessage>: Sendable {
   let question: MemberQuestion
   /// The decoded value.
   public let value: Value
-  /// The member that asks.
+  /// The member that sent the request.
   public var sender: StableID { question.sender }
-  /// The asker's run.
+  /// The sender's process instance.
   public var run: MemberID { question.run }
 
-  /// Answers with bytes, text or a value, once; returns when the asker has confirmed it.
+  /// Replies with bytes, text or a typed value, and returns once the requester has acknowledged the reply.
   ///
-  /// - Throws: As `MemberQuestion.answer`.
+  /// You can reply to each request only once.
+  ///
+  /// - Throws: The same errors as `MemberQuestion.answer`.
   public nonisolated(nonsending) func answer(_ content: some MessageContent) async throws {
     try await question.answer(content)
   }
 }
 
-/// The direct messages or questions of one type, in order of arrival. Each is delivered to one reader.
+/// Incoming direct messages or requests of one type, in order of arrival. Each element goes to one reader.
 ///
-/// While an iterator exists, it receives them instead of `GossipNode.directMessages` or
-/// `GossipNode.questions`. Values that cannot be decoded are skipped, with the notice `undecodable`.
+/// While an iterator exists, elements of this type do not appear in `GossipNode.directMessages` or
+/// `GossipNode.questions`. The node skips values that cannot be decoded, and reports the notice
+/// `undecodable`.
 public struct TypedDirectSequence<Element: Sendable>: AsyncSequence, Sendable {
   private let makeReader: @Sendable () -> any TypedReading<Element>
 
@@ -74,10 +77,10 @@ public struct TypedDirectSequence<Element: Sendable>: AsyncSequence, Sendable {
     makeReader = { TypedReader(mailboxes, inbox, sender: sender, wrap: wrap) }
   }
 
-  /// Creates an iterator, which from now on has a claim on the elements of the type.
+  /// Creates an iterator. From now on, the node queues elements of this type for it.
   public func makeAsyncIterator() -> Iterator { Iterator(reader: makeReader()) }
 
-  /// Waits for elements and decodes them on the caller's side.
+  /// Waits for elements, and decodes them in the caller's task.
   public struct Iterator: AsyncIteratorProtocol {
     fileprivate let reader: any TypedReading<Element>
 

@@ -33,7 +33,7 @@ extension Endpoint: Codable {
 }
 
 extension Member: Hashable, Identifiable {
-  /// Hashes the member's id and its run.
+  /// Hashes the ids of the member and of its process instance.
   public func hash(into hasher: inout Hasher) {
     hasher.combine(id)
     hasher.combine(run)

@@ -4,10 +4,10 @@ import GrapevineCore
 import GrapevineTransport
 
 extension Member {
-  /// Its name, or its address as text when it has none.
+  /// A label for display: the member's name, or its address if it has no name.
   public var label: String { name ?? endpoint.text }
 
-  /// Whether the member is alive, or only suspected of having failed.
+  /// Whether the member's status is `alive` or `suspect`.
   public var isLiving: Bool { status == .alive || status == .suspect }
 
   /// Sorts members by label, and those with equal labels by id.

@@ -2,12 +2,14 @@
 
 import GrapevineCore
 
-/// A change of a member.
+/// A membership change, such as a member joining or failing.
 public struct MemberEvent: Sendable, Equatable {
   /// The change, such as `joined` or `failed`.
   public var change: MemberChange
-  /// The member after the change. When the node does not know this run of it any more, only its identity, address
-  /// and status are set, and `protocolVersion` is 0.
+  /// The member after the change.
+  ///
+  /// If the node no longer knows this process instance, only the ids, address and status are set, and
+  /// `protocolVersion` is 0.
   public var member: Member
 
   /// Creates an event.
@@ -17,24 +19,27 @@ public struct MemberEvent: Sendable, Equatable {
   }
 }
 
-/// The members at one moment, and the later changes.
+/// A snapshot of the member list, followed by all later changes.
 public struct MemberWatch: Sendable {
-  /// The members at the moment, this node included, by name or address text.
+  /// The members when the watch started, including this node, sorted by name or address.
   public let present: [Member]
-  /// The changes since, in order; ends when the node leaves. For one reader.
+  /// The changes after the snapshot, in order. The stream supports one reader, and finishes when the node
+  /// leaves.
   ///
-  /// A reader that falls 1,024 behind skips outdated changes, which `GossipNode.Statistics.eventsLost` counts. It still receives
-  /// each member's latest arrival or departure, and the latest suspicion and update since then. The sequence ends when the
-  /// unread changes concern over 65,536 members.
+  /// If you fall 1,024 changes behind, the stream skips outdated changes, and counts them in
+  /// `GossipNode.Statistics.eventsLost`. You still receive each member's latest arrival or departure, and its
+  /// latest suspicion and update since then. The stream finishes early if more than 65,536 members have
+  /// unread changes.
   public let events: AsyncStream<MemberEvent>
 }
 
 extension MemberWatch: AsyncSequence {
-  /// An element of a watch, as in `Tuples.watch`: the present members, `upToDate`, and then changes.
+  /// An element of a watch. As with `Tuples.watch`, you receive the current members, then `upToDate`, and
+  /// then changes.
   public enum Element: Sendable, Equatable {
     /// A member that was known when the watch began.
     case present(Member)
-    /// All present members have been returned.
+    /// Marks the end of the snapshot.
     case upToDate
     /// A later change.
     case changed(MemberEvent)
@@ -45,7 +50,7 @@ extension MemberWatch: AsyncSequence {
     Iterator(first: (present.map(Element.present) + [.upToDate])[...], events: events.makeAsyncIterator())
   }
 
-  /// Returns the present members, and then waits for changes.
+  /// Returns the current members, and then waits for changes.
   public struct Iterator: AsyncIteratorProtocol {
     fileprivate var first: ArraySlice<Element>
     fileprivate var events: AsyncStream<MemberEvent>.Iterator

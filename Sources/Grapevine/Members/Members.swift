@@ -3,25 +3,29 @@
 import GrapevineCore
 
 extension GossipNode {
-  /// The members of the cluster, as far as this node knows them.
+  /// This node's view of the cluster's members.
   public nonisolated var members: Members { Members(node: self) }
 
-  /// The id to which others address this member, and which it keeps across restarts; `identity` names one run. Nil until the
-  /// node has founded or joined a cluster.
+  /// The id that other members use to address this member; nil until the node has joined or bootstrapped a
+  /// cluster.
+  ///
+  /// It stays the same across restarts, whereas `identity` identifies one process instance.
   public var id: StableID? { ownMember?.id }
 }
 
 extension Actor where Self == GossipNode {
-  /// `members.all`, where a sequence is expected: `for member in await node.members`.
+  /// The same list as `members.all`, so that you can write `for member in await node.members`.
   @_disfavoredOverload
   public var members: [Member] { Member.sorted(self.client.driver.node.members) }
 }
 
-/// The members that a node knows: lists, look-ups and a sequence of changes.
+/// A node's member list. Use it to look up members, and to watch them join, fail and leave.
 ///
-/// Nodes learn of each other by gossip, so two of them may disagree for a moment. With
-/// `Configuration.membership` nil there are no members. This value keeps its node alive; the sequences it
-/// returns do not, and end with the node.
+/// Membership spreads by gossip, so two nodes may briefly disagree. If `Configuration.membership` is nil, the
+/// list is empty.
+///
+/// This value holds a strong reference to its node. The sequences that it returns do not, and they finish
+/// when the node stops.
 ///
 /// ## Topics
 ///
@@ -45,19 +49,20 @@ public struct Members: Sendable {
 
   init(node: GossipNode) { self.node = node }
 
-  /// All known members, sorted by name or address text. This includes this node, and remembered members that
-  /// have failed or left.
+  /// All known members, sorted by name or address. The list includes this node, and members that have failed
+  /// or left but are still remembered.
   public var all: [Member] {
     get async { Member.sorted(await node.knownMembers) }
   }
 
-  /// The members that are alive or only suspected, this node included. They are sorted by name or address text.
+  /// The members that are alive or suspected, including this node, sorted by name or address.
   public var living: [Member] {
     get async { Member.sorted(await node.knownMembers.filter(\.isLiving)) }
   }
 
-  /// Returns the living members that have the tag `tag`, with the value `value` unless that is nil. This node
-  /// is included. They are sorted by name or address text.
+  /// Returns the living members with a tag, sorted by name or address. The result can include this node.
+  ///
+  /// For example, `with(tag: "role", "web")` matches one value, and `with(tag: "role")` matches any value.
   public func with(tag: String, _ value: String? = nil) async -> [Member] {
     Member.sorted(
       await node.knownMembers.filter { member in
@@ -66,24 +71,26 @@ public struct Members: Sendable {
       })
   }
 
-  /// Returns the member with an id; nil when it is not known.
+  /// Returns the member with this id; nil if the member is unknown.
   public func member(_ id: StableID) async -> Member? { await node.knownMember(id) }
 
-  /// Returns the member for the `sender` of a broadcast; nil when it has since left, failed or restarted.
+  /// Returns the member that sent a broadcast; nil if it has since left, failed or restarted.
   ///
-  /// Waits up to 250 ms for a new member, whose first message may arrive before its announcement.
+  /// A new member's first message can arrive before the news that it joined, so this method waits up to
+  /// 250 ms for an unknown sender.
   public func member(_ sender: MemberID) async -> Member? { await node.introduced(sender) }
 
-  /// Returns the member with a name, or at an address written as `host:port` with a numeric host; nil when
-  /// none is known. Of several at one address, it returns the living one.
+  /// Returns the member with this name or numeric `host:port` address; nil if no such member is known.
+  ///
+  /// If several members have used the address, this method returns the living member.
   public func member(named text: String) async -> Member? { await node.knownMember(named: text) }
 
-  /// Returns the name of the member that sent a broadcast, or its address when it has none; the digits of
-  /// `sender` when the member is not known.
+  /// Returns a label for the sender of a broadcast: its name, or its address if it has no name. For an
+  /// unknown member, the label is the id in hexadecimal.
   public func label(of sender: MemberID) async -> String { await member(sender)?.label ?? sender.description }
 
-  /// Returns the name of the member that sent a direct message, or its address when it has none; the digits
-  /// of `sender` when the member is not known.
+  /// Returns a label for the sender of a direct message: its name, or its address if it has no name. For an
+  /// unknown member, the label is the id in hexadecimal.
   public func label(of sender: StableID) async -> String { await member(sender)?.label ?? sender.description }
 
   /// The number of members in each status.
@@ -91,42 +98,47 @@ public struct Members: Sendable {
     get async { await node.memberCounts }
   }
 
-  /// Lifeguard's local health multiplier, which measures how much this node doubts itself: from 0 (healthy)
-  /// to 8.
+  /// This node's estimate of its own health, from 0 (healthy) to 8. This is Lifeguard's local health
+  /// multiplier.
   public var localHealth: Int {
     get async { await node.localHealth }
   }
 
-  /// This node as a member; nil while it does not know its own address.
+  /// This node's own entry in the member list; nil until the node knows its own address.
   public var own: Member? {
     get async { await node.ownMember }
   }
 
-  /// Changes of members from the moment this property is read, in order; ends when the node leaves.
+  /// Future membership changes, in order. To also receive the current members, use `watch()`.
   ///
-  /// Each read returns a new sequence, for one reader. A slow reader skips outdated changes, as with
-  /// ``MemberWatch/events``. `watch()` also returns the present members.
+  /// Each access returns a new stream for one reader, which finishes when the node leaves. A slow reader
+  /// skips outdated changes, as described for ``MemberWatch/events``.
   public var events: AsyncStream<MemberEvent> { node.client.events.subscribeToMembers() }
 
-  /// Returns the present members and the later changes, from which a reader of any speed builds the right list.
+  /// Returns the current members and all later changes. If you apply the changes to the snapshot, you arrive
+  /// at the correct list even if you read slowly.
   public func watch() async -> MemberWatch { await node.watchMembers() }
 
-  /// The round trips that this node has measured: to its neighbours, and to members that answered a probe of its own.
+  /// The round-trip times that this node has measured to its neighbours, and to members that answered its
+  /// probes.
   public var roundTrips: [StableID: Duration] {
     get async { await node.roundTrips.mapValues { .nanoseconds(Int64(clamping: $0)) } }
   }
 
-  /// Removes a member that has failed or left from all members' lists, for example a retired machine. It is
-  /// listed again if it is alive. Members of commit 1868684 keep listing it for as long as they remember it.
+  /// Removes a failed or departed member from the member lists of the whole cluster, for example after you
+  /// retire a machine.
   ///
-  /// - Throws: `ForgetError`; nothing changed. `CancellationError`.
+  /// If the member turns out to be alive, it is listed again. Members built from commit 1868684 continue to
+  /// list it for as long as they remember it.
+  ///
+  /// - Throws: `ForgetError` if the member was not removed, or `CancellationError`.
   public func forget(_ id: StableID) async throws {
     try await node.retry { try $0.forget(id) }
   }
 
-  /// Replaces all tags of this node.
+  /// Replaces all of this member's tags.
   ///
-  /// - Throws: `MemberDataError` when they exceed `Member.tagLimit` bytes; then nothing changed.
+  /// - Throws: `MemberDataError` if the tags exceed `Member.tagLimit` bytes. The old tags then remain.
   public func setTags(_ tags: [String: String]) async throws(MemberDataError) {
     try await node.withClient { client throws(MemberDataError) in
       let before: [String: String] = client.driver.node.ownTags

@@ -2,11 +2,11 @@
 
 import GrapevineCore
 
-/// The expected round trip between two members, which need not have exchanged a datagram.
+/// The estimated round-trip time between two members, even if they have never communicated directly.
 public struct RoundTripEstimate: Sendable, Equatable {
-  /// The expected time.
+  /// The estimated round-trip time.
   public var time: Duration
-  /// How wrong it may be, as a share of the time: 0.1 stands for 10 %.
+  /// The relative error of the estimate. For example, 0.1 means 10 %.
   public var error: Double
 
   init?(_ estimate: (estimate: Nanoseconds, error: Double)?) {
@@ -17,11 +17,13 @@ public struct RoundTripEstimate: Sendable, Equatable {
 }
 
 extension Members {
-  /// Returns the expected round trip from this node to a member, without sending anything. Returns nil while
-  /// either has no coordinate: it is new, or its version or configuration has none.
+  /// Estimates the round-trip time from this node to a member, without sending anything.
+  ///
+  /// Returns nil if either member has no network coordinates, because it is new, runs an older version, or
+  /// has disabled them.
   public func roundTrip(to member: StableID) async -> RoundTripEstimate? { await node.estimate(to: member) }
 
-  /// Returns the expected round trip between two members; 0 from a member to itself.
+  /// Estimates the round-trip time between two members. The time from a member to itself is 0.
   public func roundTrip(from one: StableID, to other: StableID) async -> RoundTripEstimate? {
     await node.estimate(from: one, to: other)
   }
@@ -39,12 +41,12 @@ extension GossipNode {
 }
 
 extension DrivenNode {
-  /// Returns the expected round trip from this node to a member, as `Members.roundTrip(to:)`.
+  /// Estimates the round-trip time from this node to a member, like `Members.roundTrip(to:)`.
   public func roundTrip(to member: StableID) -> RoundTripEstimate? {
     RoundTripEstimate(driver.node.roundTrip(to: member))
   }
 
-  /// Returns the expected round trip between two members, as `Members.roundTrip(from:to:)`.
+  /// Estimates the round-trip time between two members, like `Members.roundTrip(from:to:)`.
   public func roundTrip(from one: StableID, to other: StableID) -> RoundTripEstimate? {
     RoundTripEstimate(driver.node.roundTrip(from: one, to: other))
   }

@@ -1,14 +1,15 @@
 // A sequence in which every reader receives every message.
 
 extension GossipNode {
-  /// Every message that other members broadcast, from the moment this property is read. Ends when the node leaves.
+  /// A copy of every message that other members broadcast from now on.
   ///
-  /// Each read returns a new sequence, for one loop. It removes nothing from other running loops, and also
-  /// includes the messages for readers of a type or a topic. The first one begins with the messages that are
-  /// queued for a reader.
+  /// Use it when several loops must each see every message. Each access returns a new sequence for one loop,
+  /// which finishes when the node leaves. The sequence includes messages that also go to readers of a type or
+  /// a topic, and takes no messages away from other running loops. The first such sequence starts with the
+  /// messages that are already queued.
   ///
-  /// It counts as a reader: messages that it has received are not kept for a later loop over all messages. Start all
-  /// loops before the node joins.
+  /// Messages that this sequence has received are considered read, so a loop over all messages that starts
+  /// later does not receive them. Start all loops before the node joins.
   ///
   /// ```swift
   /// let audit = node.allMessages
@@ -19,11 +20,12 @@ extension GossipNode {
     AllMessages(reading: ClaimedReading(client.inbox, Claim()))
   }
 
-  /// Copies of all messages that a node delivers, in the order of delivery.
+  /// Copies of all messages that a node delivers, in delivery order.
   ///
-  /// A reader that falls 4,096 messages behind blocks the node, as a reader of ``GossipNode/messages`` does.
+  /// If you fall 4,096 messages behind, the node waits for you, as it does for a reader of
+  /// ``GossipNode/messages``.
   public struct AllMessages: AsyncSequence, Sendable {
-    /// A message with its own bytes.
+    /// A message that owns a copy of its payload.
     public typealias Element = TopicMessages.Element
 
     let reading: ClaimedReading

@@ -3,30 +3,35 @@
 import GrapevineCore
 import GrapevineTransport
 
-/// A broadcast message that carries the time when it was sent.
+/// A broadcast message that records when it was sent.
 ///
-/// Members report to each other how long they held a message, so no two clocks have to agree. Versions that
-/// do not report it count as having held it for no time.
+/// The time does not depend on synchronised clocks, because each member that forwards a message reports how
+/// long it held the message. Time spent at members whose version does not report it is treated as zero.
 public protocol DatedMessage {
-  /// When it was sent, in coarse units.
+  /// When the message was sent, in coarse units; see `sentAt`.
   var sentTime: CoarseTime { get }
-  /// Whether it is a typed message, and whether it is history or may be a repetition.
+  /// Flags that mark the message as typed, as history, or as a possible duplicate.
   var traits: DeliveryTraits { get }
 }
 
 extension DatedMessage {
-  /// When it was sent, in milliseconds since 1970 (UTC) by this machine's clock; to about 0.1 s.
+  /// When the message was sent, in milliseconds since 1970 (UTC) on this machine's clock. It is accurate to
+  /// about 0.1 s.
   public var sentAt: UInt64 {
     let age = sentTime.age(at: MonotonicClock.now()) / 1_000_000
     let now = WallClock.milliseconds()
     return now > age ? now - age : 0
   }
 
-  /// Whether it was sent before this member first joined the cluster. With a data directory that is the first run.
-  /// When `grapevine join` makes two clusters one, the earlier messages of each are history in the other.
+  /// Whether the message was sent before this member first joined the cluster.
+  ///
+  /// For a member with a data directory, a restart does not count as a first join. When `grapevine join`
+  /// merges two clusters, each treats the other's earlier messages as history.
   public var isHistory: Bool { traits.contains(.history) }
 
-  /// Whether the application may have received it already. That happens when an earlier run with the same
-  /// data directory was killed before it recorded the message as handled, or left while only some of its loops had it.
+  /// Whether the message may be a duplicate that your program received before a restart.
+  ///
+  /// This happens with a data directory, if the previous process was killed before it recorded the message as
+  /// handled, or if it left when only some of its loops had received the message.
   public var mayBeRepeated: Bool { traits.contains(.repeated) }
 }

@@ -117,10 +117,10 @@ extension DeliveryBatch {
   }
 }
 
-/// The bytes of a message: a view of the batch that it arrived in.
+/// The bytes of a message, as a view into the batch in which the message arrived.
 ///
-/// It keeps the whole batch in memory: up to some hundred kilobytes, and the large messages in it. Copy a payload
-/// that you keep for long: `Array(payload)`.
+/// A payload keeps its whole batch in memory: up to a few hundred kilobytes, plus any large messages in the
+/// batch. To store a payload for long, copy it with `Array(payload)`.
 @frozen
 public struct Payload: RandomAccessCollection, Sendable {
   @usableFromInline let batch: DeliveryBatch
@@ -147,7 +147,7 @@ public struct Payload: RandomAccessCollection, Sendable {
     return bytes[position]
   }
 
-  /// Calls `body` with the bytes, which are valid during the call.
+  /// Calls `body` with a pointer to the bytes. The pointer is valid only during the call.
   @inlinable
   public func withUnsafeBytes<Result, Failure: Error>(
     _ body: (UnsafeRawBufferPointer) throws(Failure) -> Result
@@ -156,7 +156,7 @@ public struct Payload: RandomAccessCollection, Sendable {
     return try body(bytes)
   }
 
-  /// The payload as text; bytes that are not UTF-8 become U+FFFD.
+  /// The payload as text. Invalid UTF-8 is replaced with U+FFFD.
   public var text: String {
     withUnsafeBytes { String(decoding: $0, as: UTF8.self) }
   }
@@ -173,19 +173,20 @@ public struct Payload: RandomAccessCollection, Sendable {
 /// - ``DeliveryTraits``
 @frozen
 public struct Message: DatedMessage, Sendable {
-  /// The member that broadcast it.
+  /// The process instance that broadcast the message. `Members.member(_:)` looks up its name and tags.
   public let sender: MemberID
-  /// Its number among the sender's messages of its level, from 1. Messages may arrive in another order.
+  /// The sequence number, which starts at 1 for each sender and delivery level. Messages may arrive out of
+  /// sequence.
   public let sequence: UInt64
-  /// The delivery level it was sent with.
+  /// The delivery guarantee that the sender chose.
   public let level: DeliveryLevel
-  /// Whether it is a typed message, and whether it is history or may be a repetition.
+  /// Flags that mark the message as typed, as history, or as a possible duplicate.
   public let traits: DeliveryTraits
-  /// When it was sent, in coarse units; see `sentAt`.
+  /// When the message was sent, in coarse units; see `sentAt`.
   public let sentTime: CoarseTime
   /// The length of its topic. The topic's bytes lie before the payload.
   @usableFromInline let topicLength: UInt8
-  /// Its bytes.
+  /// The raw bytes of the message.
   public let payload: Payload
 
   @inlinable
@@ -205,14 +206,14 @@ public struct Message: DatedMessage, Sendable {
 }
 
 extension Message {
-  /// Whether it is a typed message: a tag and its encoded value, see `MessageEnvelope`.
+  /// Whether the payload is a typed message, consisting of a tag and an encoded value; see `MessageEnvelope`.
   @inlinable
   public var isTagged: Bool { traits.contains(.tagged) }
 
-  /// The payload as text; bytes that are not UTF-8 become U+FFFD.
+  /// The payload as text. Invalid UTF-8 is replaced with U+FFFD.
   public var text: String { payload.text }
 
-  /// The topic it was sent in; nil when it was sent to all members.
+  /// The message's topic; nil if it was broadcast without a topic.
   public var topic: String? {
     guard topicLength > 0 else { return nil }
     return payload.withUnsafeBytes { bytes in

@@ -4,8 +4,8 @@ import GrapevineCore
 import GrapevineTransport
 
 extension GossipNode {
-  /// Broadcasts bytes, text or a value to all other members, or to the subscribers of a topic. Waits while
-  /// neighbours do not keep up.
+  /// Broadcasts bytes, text or a typed value to all other members, or publishes it to the subscribers of a
+  /// topic.
   ///
   /// ```swift
   /// struct Commit: GossipMessage { var key: String; var value: [UInt8] }
@@ -14,19 +14,20 @@ extension GossipNode {
   /// try await node.broadcast(Commit(key: "a", value: [1]), topic: "commits", order: .causal)
   /// ```
   ///
-  /// A message that is longer than a datagram is always reliable, and is delivered whole;
-  /// `transfer(_:topic:order:)` can also watch and cancel it. Returns when the node has queued the
-  /// message, not when others have received it. Call `leave` before the program ends, or its last messages
-  /// are lost.
+  /// This method returns when the node has queued the message, not when other members have received it. Call
+  /// `leave` before your program exits, or your last messages are lost. If neighbours cannot keep up, the
+  /// method waits (back pressure).
+  ///
+  /// A message larger than a datagram is always sent reliably, and is delivered in one piece. To follow its
+  /// progress or cancel it, use `transfer(_:topic:order:)`.
   ///
   /// - Parameters:
-  ///   - content: At most `largeLimit` bytes.
-  ///   - topic: Up to 255 bytes of UTF-8; none for a message to all members.
-  ///   - order: Its order relative to other ordered messages. Only the reliable level supports orders other
-  ///     than `.unordered`.
-  ///   - level: The delivery guarantee: `.reliable` messages are repaired when they are lost.
-  /// - Throws: `BroadcastError.tooLarge`, `.topicTooLong`, `.unordered`, `.notConnected`, `CodingFailure` when a value
-  ///   cannot be encoded, or `CancellationError`; then it was not sent.
+  ///   - content: The message, up to `largeLimit` bytes.
+  ///   - topic: The topic, up to 255 bytes of UTF-8. Omit it to reach all members.
+  ///   - order: The ordering guarantee. `.fifo` and `.causal` require the level `.reliable`.
+  ///   - level: The delivery guarantee. Lost messages are retransmitted only if they are `.reliable`.
+  /// - Throws: `BroadcastError.tooLarge`, `.topicTooLong`, `.unordered` or `.notConnected`; `CodingFailure`
+  ///   if the value cannot be encoded; or `CancellationError`. In every case, the message was not sent.
   @inlinable
   public nonisolated(nonsending) func broadcast(
     _ content: some MessageContent, topic: String = "", order: MessageOrder = .unordered,
@@ -42,9 +43,9 @@ extension GossipNode {
     try await stageWaiting(message, topic: Array(topic.utf8), order: order, level: level)
   }
 
-  /// Broadcasts up to `payloadLimit` bytes if the node can queue them without waiting.
+  /// Broadcasts up to `payloadLimit` bytes, but throws instead of waiting if the send queue is full.
   ///
-  /// - Throws: `BroadcastError`; with `wouldBlock`, retry later.
+  /// - Throws: `BroadcastError`. After `wouldBlock`, retry later.
   public nonisolated func tryBroadcast(_ payload: [UInt8], level: DeliveryLevel = .reliable)
     throws(BroadcastError)
   {

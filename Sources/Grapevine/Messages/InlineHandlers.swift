@@ -3,19 +3,20 @@
 import GrapevineCore
 
 extension GossipNode {
-  /// Calls a handler on the node's thread for each later message of a topic, until the node leaves or the task is cancelled.
+  /// Handles the future messages of a topic on the node's thread, for the lowest latency.
   ///
   /// ```swift
   /// try await node.handleMessagesInline(topic: "prices") { message in print(message.text) }
   /// ```
   ///
-  /// The handler receives the messages instead of ``messages``. It must return within microseconds: the node does nothing else
-  /// meanwhile.
+  /// The handler receives the messages instead of ``messages``. It must return within microseconds, because
+  /// the node cannot do anything else meanwhile. The call returns when the node leaves or the task is
+  /// cancelled.
   ///
   /// - Parameters:
-  ///   - topic: Up to 255 bytes of UTF-8; none for the messages that are sent to all members.
-  ///   - handler: Receives each message, in the order of delivery.
-  /// - Throws: `TopicError`.
+  ///   - topic: The topic, up to 255 bytes of UTF-8. Omit it to handle the messages without a topic.
+  ///   - handler: Receives each message, in delivery order.
+  /// - Throws: `TopicError` if the node cannot subscribe.
   public func handleMessagesInline(topic: String = "", _ handler: @escaping @Sendable (Message) -> Void)
     async throws(TopicError)
   {

@@ -5,7 +5,9 @@
 
 import GrapevineCore
 
-/// Calls a handler for each message by its tag, in the order in which messages are delivered.
+/// Dispatches messages to a handler for each type, in delivery order.
+///
+/// Use a router when the order between messages of different types matters.
 ///
 /// ```swift
 /// struct Ping: GossipMessage { var number: Int }
@@ -18,7 +20,7 @@ import GrapevineCore
 /// try await router.run(node.messages)
 /// ```
 ///
-/// The next message is read when the previous one's handler has returned.
+/// The router reads the next message only after the previous handler has returned.
 public struct MessageRouter: Sendable {
   private typealias Handler = @Sendable ([UInt8], Message, CodingContext?) async throws -> Void
 
@@ -30,13 +32,13 @@ public struct MessageRouter: Sendable {
   /// Creates a router that ignores every message.
   public init() {}
 
-  /// Sets the handler for typed messages of one kind, in place of an earlier one.
+  /// Sets the handler for messages of one type, replacing any earlier handler.
   ///
   /// - Parameters:
-  ///   - type: The kind.
-  ///   - tag: The tag that they travel under, where it is not the type's own: for example the tag of an earlier
-  ///     version.
-  ///   - handler: Receives the decoded value, and the message that carried it.
+  ///   - type: The type to decode.
+  ///   - tag: The tag to match, if it differs from the type's own tag. For example, pass the tag that an
+  ///     earlier version of your program sends.
+  ///   - handler: Receives the decoded value and the original message.
   public mutating func on<Value: GossipMessage>(
     _ type: Value.Type, tag: String? = nil,
     _ handler: @escaping @Sendable (Value, Message) async throws -> Void
@@ -54,9 +56,10 @@ public struct MessageRouter: Sendable {
     fallback = handler
   }
 
-  /// Calls the handler of one message.
+  /// Dispatches one message to its handler.
   ///
-  /// - Throws: The handler's error; `CodingFailure` when the tag is known and the body is no value of its kind.
+  /// - Throws: The handler's error, or `CodingFailure` if the tag has a handler but the value cannot be
+  ///   decoded.
   public func route(_ message: Message) async throws { try await route(message, coding: nil) }
 
   private func route(_ message: Message, coding: CodingContext?) async throws {
@@ -68,9 +71,9 @@ public struct MessageRouter: Sendable {
     try await handler(bytes, message, coding)
   }
 
-  /// Calls the handlers of messages until there are no more, or one throws.
+  /// Dispatches messages until the sequence finishes or a handler throws.
   ///
-  /// Messages that cannot be decoded are skipped, with the notice `undecodable`.
+  /// The router skips messages that cannot be decoded, and the node reports the notice `undecodable`.
   public func run(_ messages: Messages) async throws {
     for type in types { messages.inbox.types.didUse(type) }
     for await message in messages {

@@ -16,7 +16,7 @@ extension TypedMessages.Element: CustomStringConvertible {
 }
 
 extension TopicMessages.Element: CustomStringConvertible {
-  /// The payload as text; bytes that are not UTF-8 become U+FFFD.
+  /// The payload as text. Invalid UTF-8 is replaced with U+FFFD.
   public var text: String { String(decoding: payload, as: UTF8.self) }
   /// The payload as text.
   public var description: String { text }

@@ -2,22 +2,24 @@
 
 import GrapevineCore
 
-/// The messages that a node delivers, in the order of delivery.
+/// The broadcasts that a node receives, in delivery order.
 ///
-/// Each message is delivered to one iterator; several iterators share the messages. In
-/// `GossipNode.allMessages`, every reader receives every message. The sequence ends when the node has left or
-/// is freed. A consumer that falls behind makes the node, and then its neighbours, wait. Before the first
-/// iterator exists, nothing waits, and only the latest few thousand messages are kept.
+/// Several iterators share the messages like a work queue: each message goes to one iterator. If every reader
+/// needs every message, use `GossipNode.allMessages`. The sequence finishes when the node leaves or is
+/// deallocated.
+///
+/// A slow consumer applies back pressure to the node, and then to its neighbours. Before you create the first
+/// iterator, there is no back pressure, and the node buffers only the latest few thousand messages.
 public struct Messages: AsyncSequence, Sendable {
-  /// The element.
+  /// A broadcast message.
   public typealias Element = Message
 
   let inbox: Inbox
 
-  /// Creates an iterator, which from now on has a claim on the messages.
+  /// Creates an iterator. From now on, the node queues messages for it.
   public func makeAsyncIterator() -> Iterator { Iterator(inbox) }
 
-  /// Receives messages in batches, and returns those of one batch without suspending.
+  /// Fetches messages from the node in batches, and suspends only between batches.
   public struct Iterator: AsyncIteratorProtocol {
     @usableFromInline let place: ReadingPlace
 
@@ -53,22 +55,22 @@ public struct Messages: AsyncSequence, Sendable {
   }
 }
 
-/// The typed messages of one tag that a node delivers, decoded.
+/// The broadcasts of one type that a node receives, decoded.
 ///
-/// While an iterator exists, it receives the messages of the tag instead of `GossipNode.messages`. Messages
-/// that cannot be decoded are skipped, with the notice `undecodable`.
+/// While an iterator exists, messages with this type's tag do not appear in `GossipNode.messages`. The node
+/// skips messages that cannot be decoded, and reports the notice `undecodable`.
 public struct TypedMessages<Value: GossipMessage>: AsyncSequence, Sendable {
   /// A decoded message and its sender.
   public struct Element: DatedMessage, Sendable {
-    /// The member that broadcast it.
+    /// The process instance that broadcast the message.
     public let sender: MemberID
-    /// Its number among the sender's messages of its level.
+    /// The sequence number, counted for each sender and delivery level.
     public let sequence: UInt64
     /// The decoded value.
     public let value: Value
-    /// When it was sent, in coarse units; see `sentAt`.
+    /// When the message was sent, in coarse units; see `sentAt`.
     public let sentTime: CoarseTime
-    /// Whether it is history, or may be a repetition.
+    /// Flags that mark the message as history or as a possible duplicate.
     public let traits: DeliveryTraits
 
     @inlinable
@@ -86,10 +88,10 @@ public struct TypedMessages<Value: GossipMessage>: AsyncSequence, Sendable {
   /// The topic to which a loop subscribes with its first call.
   var subscription: Topic?
 
-  /// Creates an iterator, which from now on has a claim on the messages of the tag.
+  /// Creates an iterator. From now on, the node queues messages of this type for it.
   public func makeAsyncIterator() -> Iterator { Iterator(inbox, topic, subscription) }
 
-  /// Waits for messages and decodes them on the caller's side.
+  /// Waits for messages, and decodes them in the caller's task.
   public struct Iterator: AsyncIteratorProtocol {
     @usableFromInline let reading: ClaimedReading
     @usableFromInline var unsubscribed: Topic?

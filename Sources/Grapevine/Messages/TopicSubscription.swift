@@ -3,27 +3,31 @@
 import GrapevineCore
 
 extension GossipNode {
-  /// Subscribes to a topic for as long as the returned sequence or a loop over it exists.
+  /// Subscribes to a topic, and returns its messages.
   ///
   /// ```swift
   /// for await message in try await node.subscription("room/7") { print(message.text) }
   /// ```
   ///
-  /// Each subscription receives every message of its topic, instead of ``messages``. Idle ones cost no processor time.
-  /// Subscribe before the node joins, to get the messages that it has missed during a restart.
+  /// The subscription lasts as long as the returned sequence, or a loop over it, exists. Each subscription
+  /// receives every message of its topic, and these messages do not appear in ``messages``. An idle
+  /// subscription uses no CPU.
+  ///
+  /// Subscribe before the node joins, so that you also receive the messages that the node missed during a
+  /// restart.
   ///
   /// - Parameters:
-  ///   - topic: 1 to 255 bytes of UTF-8.
-  ///   - includesOwn: Whether it also receives what this node broadcasts.
-  /// - Throws: `TopicError`; nothing changed.
+  ///   - topic: The topic, 1 to 255 bytes of UTF-8.
+  ///   - includesOwn: Whether the subscription also receives this node's own broadcasts.
+  /// - Throws: `TopicError` if the node cannot subscribe. Its subscriptions are then unchanged.
   public func subscription(_ topic: String, includesOwn: Bool = false) throws(TopicError) -> TopicSubscription
   {
     try subscription(Claim(topic: Array(topic.utf8), includesOwn: includesOwn, isScoped: true))
   }
 
-  /// Subscribes to all topics that begin with a prefix; otherwise as ``subscription(_:includesOwn:)``.
+  /// Subscribes to all topics that start with a prefix, like ``subscription(_:includesOwn:)``.
   ///
-  /// - Throws: `TopicError`; nothing changed.
+  /// - Throws: `TopicError` if the node cannot subscribe. Its subscriptions are then unchanged.
   public func subscription(prefix: String, includesOwn: Bool = false) throws(TopicError) -> TopicSubscription
   {
     try subscription(
@@ -50,9 +54,10 @@ extension GossipNode {
   }
 }
 
-/// The messages of a topic, or of the topics with a prefix. The subscription ends when this value and its iterators are released.
+/// The messages of one topic, or of all topics with a prefix. To unsubscribe, release this value and its
+/// iterators.
 public struct TopicSubscription: AsyncSequence, Sendable {
-  /// A message with its own bytes.
+  /// A message that owns a copy of its payload.
   public typealias Element = TopicMessages.Element
 
   fileprivate let scope: SubscriptionScope

@@ -4,20 +4,21 @@ import GrapevineCore
 import GrapevineTransport
 
 extension GossipNode {
-  /// Broadcasts bytes, text or a value that overtakes all queued messages, tuples and large messages, here
-  /// and at members on the way.
+  /// Broadcasts a high-priority message that overtakes all queued traffic.
   ///
   /// ```swift
   /// try await node.broadcast(urgent: "stop", topic: "orders")
   /// ```
   ///
-  /// It is a reliable message without an order, and may be delivered before messages that were sent before it.
+  /// The message overtakes messages, tuples and large messages, both at this node and at the members that
+  /// forward it. It is reliable but unordered, so it may be delivered before messages that you sent earlier.
   ///
   /// - Parameters:
-  ///   - content: At most `payloadLimit` bytes; with a topic, that limit minus the topic's length and 14.
-  ///   - topic: Up to 255 bytes of UTF-8; none for a message to all members.
-  /// - Throws: `BroadcastError.tooLarge`, `.topicTooLong`, `.notConnected`, `CodingFailure` when a value cannot be encoded,
-  ///   or `CancellationError`; then it was not sent.
+  ///   - content: Bytes, text or a typed value, up to `payloadLimit` bytes. With a topic, subtract the
+  ///     topic's length and another 14 bytes.
+  ///   - topic: The topic, up to 255 bytes of UTF-8. Omit it to reach all members.
+  /// - Throws: `BroadcastError.tooLarge`, `.topicTooLong` or `.notConnected`; `CodingFailure` if the value
+  ///   cannot be encoded; or `CancellationError`. In every case, the message was not sent.
   public nonisolated(nonsending) func broadcast(
     urgent content: some MessageContent, topic: String = ""
   ) async throws {
@@ -47,11 +48,11 @@ extension NodeClient {
 }
 
 extension DrivenNode {
-  /// Queues a message that overtakes all queued ones, here and at members on the way. The next `send` sends
-  /// it.
+  /// Queues a high-priority message for the next `send`. It overtakes all queued messages, both at this node
+  /// and at the members that forward it.
   ///
-  /// - Returns: Its sequence number.
-  /// - Throws: `BroadcastError`; with `wouldBlock`, receive and send before retrying.
+  /// - Returns: The message's sequence number.
+  /// - Throws: `BroadcastError`. After `wouldBlock`, receive and send before you retry.
   @discardableResult
   public func broadcast(urgent payload: UnsafeRawBufferPointer, topic: String = "") throws(BroadcastError)
     -> UInt64

@@ -4,90 +4,110 @@ import GrapevineCore
 import GrapevineTransport
 
 extension GossipNode {
-  /// How a node is set up.
+  /// The settings of a node: its address, seeds, storage and encryption.
+  ///
+  /// The defaults create an unencrypted node on a free UDP port that stores nothing on disk. A production
+  /// service usually sets ``bind``, ``contacts``, ``layer`` and ``dataDirectory``. Protocol limits and
+  /// timeouts are in ``core``.
   public struct Configuration: Sendable {
-    /// The address to bind to, `host:port` or a multiaddress; port 0 picks a free port. For Unix sockets
-    /// `unix:DIRECTORY`, or `unix:DIRECTORY/NUMBER` for a number of one's own choice.
+    /// The address to listen on, as `host:port` or a multiaddress. Port 0 picks a free port.
     ///
-    /// Default: a free port on every IPv4 address, chosen here.
+    /// For Unix sockets, use `unix:DIRECTORY`, or `unix:DIRECTORY/NUMBER` to choose the node's number
+    /// yourself.
+    ///
+    /// Default: `0.0.0.0:0`, a free port on every IPv4 address.
     public var bind: String
-    /// The address others reach this node at, where it differs from the bound one: `host:port` or a multiaddress;
-    /// port 0 stands for the bound port.
+    /// The address at which other members reach this node, as `host:port` or a multiaddress.
     ///
-    /// Default: the bound address, and for a node bound to all addresses the one that its contacts see; chosen
-    /// here.
+    /// Set it if that address differs from ``bind``, for example behind NAT or in a container with a
+    /// published port. Port 0 stands for the bound port.
+    ///
+    /// Default: the bound address. A node that is bound to all addresses advertises the address that its
+    /// seeds see.
     public var advertise: String?
-    /// The directory in which the node keeps the members it knows, so that it finds them again after a restart
-    /// without an address. It is created when only its last part is missing. Each node needs its own. From
-    /// `leave` to the next start it has the log of messages too; see `Configuration.savesLog`.
+    /// The directory in which the node saves the known members, so that it can rejoin after a restart without
+    /// a seed.
     ///
-    /// Default: none, so that nothing is kept; chosen here.
+    /// Each node needs its own directory. The node creates the directory if its parent exists. Between
+    /// `leave` and the next start, the directory also contains the retained messages; see
+    /// `Configuration.savesLog`. To persist tuples, also set ``tupleStorage``.
+    ///
+    /// Default: nil, so nothing is saved.
     public var dataDirectory: String?
-    /// The storage that keeps the tuples over a restart, such as `SQLiteTupleStorage` of `GrapevineStore`. Each node
-    /// needs its own.
+    /// The store that persists tuples across restarts, such as `SQLiteTupleStorage` from `GrapevineStore`.
     ///
-    /// Default: none, so that they are in memory only; chosen here.
+    /// Each node needs its own store. Default: nil, so tuples are held only in memory.
     public var tupleStorage: (any TupleStorage)?
-    /// The limits and times of the protocol. Default: `GrapevineCore.Configuration()`, with its sources.
+    /// The protocol's limits and timeouts. `GrapevineCore.Configuration` documents their defaults.
     public var core: GrapevineCore.Configuration
-    /// Bytes of receive buffer to ask the system for. Default: 4 MiB, chosen here: as much as can arrive during one
-    /// turn of the loop.
+    /// The size of the socket receive buffer to request from the operating system, in bytes.
+    ///
+    /// Default: 4 MiB, as much as can arrive during one iteration of the event loop.
     public var receiveBufferBytes = 4 << 20
-    /// The share of arriving datagrams to drop, for tests; 0 to 1. Default: 0, chosen here.
+    /// The fraction of incoming datagrams to drop, to simulate packet loss in tests; 0 to 1. Default: 0.
     public var injectedLoss = 0.0
     /// The endpoints whose datagrams are dropped, for demonstrations. Default: none, so that nothing is
     /// checked; chosen here.
     package var cut: NetworkCut?
-    /// Whether a batch of datagrams to one peer is sent in one piece (UDP_SEGMENT) where the kernel supports
-    /// it, and floods use frames that suit that, or long ones within one host. Default: yes, measured by `grapevine bench`.
+    /// Whether the node uses UDP segmentation offload (UDP_SEGMENT), where the kernel supports it.
+    ///
+    /// The node then sends a batch of datagrams to one peer in one piece. Under sustained load it chooses
+    /// frame sizes that suit offloading, and uses large frames between members on the same host.
+    ///
+    /// Default: `true`, based on measurements with `grapevine bench`.
     public var segmentOffload = true
     /// Whether floods between members of one host travel in long datagrams; benchmarks turn it off.
     package var usesLongFrames: Bool = true
 
-    /// The transport for datagrams. When `bind` names a Unix socket, `.udp` means Unix sockets.
+    /// The network transport. If `bind` names a Unix socket, `.udp` selects Unix sockets.
     ///
-    /// Default: UDP, chosen here.
+    /// Default: UDP.
     public var transport = Transport.udp
 
-    /// A layer that changes every datagram on its way. `ClusterKeys` of `GrapevineSecurity` encrypts them. Datagrams
-    /// stay within `core.datagramLimit`, so messages have a little less room.
+    /// A layer that transforms every datagram. To encrypt traffic, use `ClusterKeys` from
+    /// `GrapevineSecurity`.
     ///
-    /// Default: none, so that they travel in plain text; chosen here.
+    /// Datagrams still fit into `core.datagramLimit`, so a layer slightly reduces the space for messages.
+    ///
+    /// Default: nil, so traffic is not encrypted.
     public var layer: (any DatagramLayer)?
 
-    /// Signs this node's statements about itself, and checks those of other members; `MemberSigner` of
-    /// `GrapevineSecurity` does. Either all members of a cluster sign or none: signing members do not accept one that
-    /// does not.
+    /// Signs the membership updates that this node sends about itself, and verifies the updates of other
+    /// members.
     ///
-    /// Default: none, so that members believe all statements about themselves and others; chosen here.
+    /// Use `MemberSigner` from `GrapevineSecurity`. Configure a signer on all members or on none, because
+    /// members that sign reject a member that does not.
+    ///
+    /// Default: nil, so the node trusts any member's updates about any member.
     public var signer: (any FactAuthority)?
 
-    /// The members that `join()` and `run()` contact, written as for `join`.
+    /// The seeds: addresses of members through which `join()` and `run()` join the cluster.
     ///
-    /// Default: none, so that the node founds a cluster or returns to the members in its data directory; chosen here.
+    /// ``GossipNode/join(_:)`` lists the address formats. Default: empty, so the node bootstraps a new
+    /// cluster, or rejoins the members saved in its data directory.
     public var contacts: [String] = []
 
-    /// An in-memory network in place of sockets, for tests. Of `bind`, only the port counts there.
+    /// An in-memory network to use instead of sockets, for tests. The node then uses only the port of `bind`.
     ///
-    /// Default: none, chosen here.
+    /// Default: nil.
     public var network: MemoryNetwork?
 
-    /// Receives the node's log.
+    /// A closure that receives the node's log entries.
     ///
-    /// Default: none, so that nothing is logged; chosen here.
+    /// Default: nil, so nothing is logged.
     public var logger: Logger?
 
-    /// The transport of a node's datagrams. Members of one cluster may choose different ones, as long as any two that
-    /// meet have one in common.
+    /// The network transport of a node. Members of a cluster may use different transports, as long as any two
+    /// members that connect have one in common.
     public enum Transport: Sendable, Equatable {
-      /// UDP alone.
+      /// UDP only.
       case udp
-      /// TCP alone, for networks that block UDP.
+      /// TCP only, for networks that block UDP.
       case tcp
-      /// UDP, and TCP at the same port to and from those that UDP does not reach.
+      /// UDP, with a fallback to TCP on the same port for members that UDP cannot reach.
       case udpOrTCP
-      /// Unix sockets in a directory, for the nodes of one host that share it, with or without a network: those of
-      /// containers, for instance. `bind` names the directory.
+      /// Unix sockets in the directory that `bind` names. Use it for nodes on one host that share the
+      /// directory, such as containers. It needs no network.
       case unix
     }
 
@@ -97,34 +117,35 @@ extension GossipNode {
       self.core = core
     }
 
-    /// Creates a configuration of a member with a name, and with tags that all members see.
+    /// Creates a configuration for a member with a name and tags.
     ///
     /// - Parameters:
-    ///   - bind: The address to bind to; see `bind`.
-    ///   - name: Up to `Member.nameLimit` bytes; no two living members may have the same.
-    ///   - tags: Up to `Member.tagLimit` bytes together.
+    ///   - bind: The address to listen on; see `bind`.
+    ///   - name: The member's name, up to `Member.nameLimit` bytes. It must be unique among living members.
+    ///   - tags: Metadata that all members can read, up to `Member.tagLimit` bytes in total.
     public init(bind: String = "0.0.0.0:0", name: String, tags: [String: String] = [:]) {
       self.init(bind: bind)
       core.membership?.name = name
       core.membership?.tags = tags
     }
 
-    /// Creates a configuration with all that a service usually sets.
+    /// Creates a configuration with the settings that a service usually needs.
     ///
     /// - Parameters:
-    ///   - bind: The address to bind to; see `bind`.
-    ///   - advertise: The address at which others reach the node, where it differs from the bound one.
-    ///   - name: Up to `Member.nameLimit` bytes; no two living members may have the same.
-    ///   - tags: Up to `Member.tagLimit` bytes together.
-    ///   - clusterName: Members with different cluster names ignore each other.
-    ///   - keys: `ClusterKeys` of `GrapevineSecurity`, which encrypt all traffic. It becomes `layer`.
-    ///   - dataDirectory: The directory for the known members and the handled messages.
-    ///   - tupleStorage: The store for tuples, such as `SQLiteTupleStorage` of `GrapevineStore`.
-    ///   - contacts: The members that `join()` and `run()` contact.
-    ///   - joinTimeout: The time after which joining fails; `.seconds(Int64.max)` for never.
-    ///   - network: An in-memory network in place of sockets.
-    ///   - core: Limits and times. The other arguments replace their values in it.
-    ///   - logger: Receives the node's log.
+    ///   - bind: The address to listen on; see `bind`.
+    ///   - advertise: The address at which other members reach the node, if it differs from `bind`.
+    ///   - name: The member's name, up to `Member.nameLimit` bytes. It must be unique among living members.
+    ///   - tags: Metadata that all members can read, up to `Member.tagLimit` bytes in total.
+    ///   - clusterName: The name of the cluster. Members with different cluster names ignore each other.
+    ///   - keys: `ClusterKeys` from `GrapevineSecurity`, to encrypt all traffic. Sets `layer`.
+    ///   - dataDirectory: The directory in which the node saves the known members, and records which messages
+    ///     it has handled.
+    ///   - tupleStorage: The store that persists tuples, such as `SQLiteTupleStorage` from `GrapevineStore`.
+    ///   - contacts: The seeds through which `join()` and `run()` join the cluster.
+    ///   - joinTimeout: How long to try to join; `.seconds(Int64.max)` retries forever.
+    ///   - network: An in-memory network to use instead of sockets.
+    ///   - core: The protocol's limits and timeouts. The other arguments override the matching values in it.
+    ///   - logger: A closure that receives the node's log entries.
     @_disfavoredOverload
     public init(
       bind: String = "0.0.0.0:0", advertise: String? = nil, name: String? = nil,

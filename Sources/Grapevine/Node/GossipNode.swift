@@ -4,181 +4,83 @@ import GrapevineCore
 import GrapevineTransport
 import Synchronization
 
-/// A member of a gossip cluster.
+/// A member of a cluster, embedded in your program.
 ///
-/// The node runs on a thread of its own, which is also the executor of this actor. It ends with `leave`,
-/// which first sends neighbours the messages they lack, or when the last reference is released. Both free its
-/// thread and its descriptors. In a server, ``run()`` joins, serves and leaves.
+/// Create a node, call ``join(_:)``, and then use the node to broadcast messages, follow ``members`` and
+/// share ``tuples`` (key-value pairs). Call ``leave()`` before your program exits, so that queued messages
+/// are sent. In a server, ``run()`` joins the cluster, and leaves it when its task is cancelled.
 ///
-/// | sequence | with two loops over it |
+/// The node runs on its own thread, which is also this actor's executor. The thread and its file descriptors
+/// are freed when the node leaves, or when you release the last reference to it.
+///
+/// If several tasks read the same kind of sequence, they either share its elements or each receive a copy:
+///
+/// | sequence | with several readers |
 /// |---|---|
-/// | ``messages``, ``directMessages``, ``questions`` | each element is delivered to one loop, as in a work queue |
-/// | ``allMessages-swift.property``, ``messages(of:)``, ``messages(topic:)``, ``events()``, ``notices`` | each loop receives every element |
-///
-/// ## Topics
-///
-/// ### Begin and end
-///
-/// - ``init(_:)``
-/// - ``init(on:port:core:dataDirectory:tupleStorage:layer:signer:)``
-/// - ``init(on:name:tags:)``
-/// - ``Configuration``
-/// - ``run()``
-/// - ``run(until:)``
-/// - ``join(_:)``
-/// - ``join(_:_:)``
-/// - ``join(endpoints:)``
-/// - ``leave()``
-/// - ``shutdown()``
-/// - ``lifecycle``
-/// - ``isReady``
-/// - ``waitUntilReady()``
-/// - ``tupleProgress``
-///
-/// ### Messages to all
-///
-/// - ``broadcast(_:topic:order:level:)``
-/// - ``messages``
-/// - ``allMessages-swift.property``
-/// - ``AllMessages-swift.struct``
-/// - ``deliveries(includesOwn:)``
-/// - ``deliveries(topic:includesOwn:)``
-/// - ``Deliveries``
-/// - ``Delivery``
-/// - ``MessageLoss``
-/// - ``messages(of:)``
-/// - ``broadcastCounting(_:within:)``
-/// - ``tryBroadcast(_:level:)``
-///
-/// ### Topics
-///
-/// - ``topic(_:order:)``
-/// - ``subscription(_:includesOwn:)``
-/// - ``subscription(prefix:includesOwn:)``
-/// - ``subscribe(_:)``
-/// - ``unsubscribe(_:)``
-/// - ``messages(topic:)``
-/// - ``messages(of:topic:)``
-///
-/// ### Messages to one member, and questions
-///
-/// - ``send(_:to:)-(_,MemberID)``
-/// - ``send(_:to:)-(_,StableID)``
-/// - ``send(_:to:onProgress:)``
-/// - ``directMessages``
-/// - ``directMessages(of:)``
-/// - ``ask(_:of:within:)``
-/// - ``answerQuestions(atOnce:_:)``
-/// - ``answerQuestions(of:atOnce:_:)``
-/// - ``questions``
-/// - ``questions(of:)``
-///
-/// ### Large messages
-///
-/// - ``transfer(_:topic:order:)``
-/// - ``transfers``
-/// - ``cancelTransfer(_:)``
-///
-/// ### The cluster
-///
-/// - ``members``
-/// - ``tuples``
-/// - ``role(_:)``
-/// - ``runAsOwner(of:rules:_:)``
-/// - ``neighbours``
-/// - ``Neighbour``
-///
-/// ### How the node is
-///
-/// - ``events()``
-/// - ``notices``
-/// - ``logger-swift.property``
-/// - ``Logger-swift.typealias``
-/// - ``LogEntry``
-/// - ``metrics-swift.property``
-/// - ``Metrics-swift.struct``
-/// - ``statistics-swift.property``
-/// - ``Statistics-swift.struct``
-/// - ``identity``
-/// - ``localEndpoint``
-/// - ``snapshotRecovery``
-/// - ``tupleRecovery``
-/// - ``tupleStoreFindings``
-///
-/// ### Longest payloads
-///
-/// - ``payloadLimit``
-/// - ``largeLimit``
-/// - ``orderedPayloadLimit``
-/// - ``directLimit``
-/// - ``questionLimit``
-///
-/// ### The node's thread
-///
-/// - ``handleMessagesInline(topic:_:)``
-/// - ``answerQuestionsInline(_:)``
-/// - ``executor``
-/// - ``unownedExecutor``
+/// | ``messages``, ``directMessages``, ``questions`` | each element goes to one reader, as in a work queue |
+/// | ``allMessages-swift.property``, ``messages(of:)``, ``messages(topic:)``, ``events()``, ``notices`` | each reader receives every element |
 public actor GossipNode {
-  /// Counters of a node.
+  /// A node's counters, for monitoring.
   public struct Statistics: Sendable, Equatable {
-    /// The counts of the protocol.
+    /// The protocol's counters.
     public var core: Counters
-    /// The counts of the transport.
+    /// The transport's counters.
     public var transport: TransportCounters
-    /// Messages dropped because the application has never read any.
+    /// The number of messages dropped because your program had never started to read messages.
     public var unread: UInt64
-    /// Messages that the application missed because it had stopped reading; `events()` reports which.
+    /// The number of messages that your program missed because it had stopped reading. `events()` reports
+    /// which messages were missed.
     public var missed: UInt64 = 0
-    /// Typed messages with a value that could not be decoded.
+    /// The number of typed messages that could not be decoded.
     public var undecodable: UInt64
-    /// Events that a reader of `events()` or `members`, or the logger, lost by falling behind.
+    /// The number of events dropped because the logger, or a reader of `events()` or `members`, fell behind.
     public var eventsLost: UInt64
-    /// Times the members were written to the data directory.
+    /// How often the node saved the member list to the data directory.
     public var snapshotsWritten: UInt64
-    /// Times the members could not be written; each is retried.
+    /// How often saving the member list failed. The node retries after each failure.
     public var snapshotFailures: UInt64
-    /// Why it failed the last time; nil when it did not.
+    /// Why the last attempt to save the member list failed; nil if it succeeded.
     public var snapshotFailure: String?
-    /// Counters of the store of tuples; nil without one.
+    /// The tuple store's counters; nil if the node has no store.
     public var tupleStore: TupleStoreStatistics?
     /// Why the log of messages was not saved when the node left; nil when it was.
     package var logFailure: Notice?
   }
 
-  /// A neighbour: a member with which the node has a link.
+  /// A member to which this node has a direct link.
   public struct Neighbour: Sendable, Equatable {
-    /// The identity of this run.
+    /// The id of the neighbour's current process instance.
     public var member: MemberID
-    /// Where it is, as `host:port`.
+    /// The neighbour's address, as `host:port`.
     public var address: String
     /// The smoothed round-trip time; zero before the first measurement.
     public var roundTrip: Duration
   }
 
-  /// The identity of this run of the node.
+  /// The id of this instance of the node. It changes with every restart, unlike ``id``.
   public nonisolated let identity: MemberID
-  /// Where the node is bound; the port is the real one.
+  /// The address that the node is bound to. If you bound to port 0, it contains the port that was picked.
   public nonisolated let localEndpoint: Endpoint
-  /// The longest payload of a message that travels in a datagram, in bytes; longer ones travel as fragments.
+  /// The maximum payload size, in bytes, of a broadcast that fits into one datagram. Larger broadcasts are
+  /// fragmented.
   public nonisolated let payloadLimit: Int
-  /// The longest payload of a message, in bytes.
+  /// The maximum payload size of any message, in bytes.
   public nonisolated let largeLimit: Int
-  /// The longest payload of a message with a topic or an order, and the topic together, that travels in a datagram, in
-  /// bytes; longer ones travel as fragments.
+  /// The maximum size, in bytes, of payload plus topic for a message with a topic or an order that fits into
+  /// one datagram. Larger messages are fragmented.
   public nonisolated let orderedPayloadLimit: Int
-  /// The longest payload of a message to one member, of an answer, and of a question to members that are named, that
-  /// travels in a datagram, in bytes; longer ones travel in pieces, up to `largeLimit`.
+  /// The maximum payload size, in bytes, of a direct message, a reply, or a request to specific members that
+  /// fits into one datagram. Larger payloads are fragmented, up to `largeLimit`.
   public nonisolated let directLimit: Int
-  /// The longest payload of a question to all members, or to those with a tag, that travels in a datagram, in bytes.
+  /// The maximum payload size, in bytes, of a request to all members or to a tag that fits into one datagram.
   public nonisolated let questionLimit: Int
-  /// How reading the members of an earlier run from the data directory ended.
+  /// The result of loading the saved member list from the data directory at startup.
   public nonisolated let snapshotRecovery: SnapshotRecovery
-  /// How reading the tuples of an earlier run from the store ended.
+  /// The result of loading tuples from the store at startup.
   public nonisolated let tupleRecovery: TupleRecovery
-  /// Findings of the store of tuples when it was opened, such as damaged records.
+  /// What the tuple store found when it was opened, such as damaged records.
   public nonisolated let tupleStoreFindings: TupleStoreFindings
-  /// The closure that receives the node's log; nil without one. It is ``Configuration/logger``.
+  /// The closure that receives the node's log entries, from ``Configuration/logger``; nil if none is set.
   public nonisolated let logger: Logger?
   package nonisolated let memoryBudget: Int?
   /// The bytes of the memory budget that nothing uses at present.
@@ -200,20 +102,21 @@ public actor GossipNode {
   /// Senders whose announcements the node waits for.
   var introductions = Introductions()
 
-  /// The node's thread as executor: tasks that prefer it run there, without a change of thread for each
-  /// message.
+  /// An executor that runs tasks on the node's thread, which saves a thread switch for each message.
   ///
-  /// Do not block or compute for long there: the node does nothing else meanwhile.
+  /// Tasks on this executor must not block or compute for long, because the node cannot do anything else
+  /// meanwhile.
   public nonisolated var executor: any TaskExecutor { loop }
 
-  /// The node's thread.
+  /// The actor's executor, which is the node's thread.
   public nonisolated var unownedExecutor: UnownedSerialExecutor { loop.asUnownedSerialExecutor() }
 
-  /// Creates a node bound to an address; it is not a member yet.
+  /// Creates a node and binds its address. Call ``join(_:)`` or ``run()`` next to join a cluster.
   ///
-  /// - Throws: `TransportError` when the address cannot be used, `AddressError` when others cannot reach the node at
-  ///   the one to advertise, `ConfigurationError` when a limit is invalid, `SnapshotError` when the data directory
-  ///   cannot be used, `TupleStoreError` when the store of tuples cannot, or an error of `layer`.
+  /// - Throws: `TransportError` if the address cannot be bound, `AddressError` if other members could not
+  ///   reach the advertised address, `ConfigurationError` if a setting is invalid, `SnapshotError` if the
+  ///   data directory is unusable, `TupleStoreError` if the tuple store is unusable, or an error from
+  ///   `layer`.
   public init(_ configuration: Configuration = .init()) async throws {
     let transport = try configuration.openTransport()
     let lossy = configuration.withFaults(transport)
@@ -234,11 +137,11 @@ public actor GossipNode {
     watchFiles(of: transport)
   }
 
-  /// Creates a node on an in-memory network, optionally with a layer around its datagrams and a signer.
+  /// Creates a node on an in-memory network, for tests. You can add storage, a datagram layer and a signer.
   ///
-  /// - Throws: `TransportError` when the network has no free port, `ConfigurationError` when a limit is
-  ///   invalid, `SnapshotError` when the data directory cannot be used, `TupleStoreError` when the store of tuples
-  ///   cannot.
+  /// - Throws: `TransportError` if the network has no free port, `ConfigurationError` if a setting is
+  ///   invalid, `SnapshotError` if the data directory is unusable, or `TupleStoreError` if the tuple store is
+  ///   unusable.
   public init(
     on network: MemoryNetwork, port: UInt16 = 0, core: GrapevineCore.Configuration = .init(),
     dataDirectory: String? = nil, tupleStorage: (any TupleStorage)? = nil,
@@ -251,9 +154,11 @@ public actor GossipNode {
     try await self.init(configuration)
   }
 
-  /// Creates a node with a name and tags on an in-memory network. ``Configuration/network`` has all other options.
+  /// Creates a node with a name and tags on an in-memory network, for tests.
   ///
-  /// - Throws: As ``init(_:)``.
+  /// To combine an in-memory network with other settings, use ``Configuration/network``.
+  ///
+  /// - Throws: The same errors as ``init(_:)``.
   public init(on network: MemoryNetwork, name: String, tags: [String: String] = [:]) async throws {
     try await self.init(Configuration(name: name, tags: tags, network: network))
   }
@@ -317,17 +222,21 @@ extension GossipNode {
   /// The node's lifecycle state.
   public var lifecycle: Lifecycle { client.driver.node.lifecycle }
 
-  /// Whether the node is a member, and has the members and the tuples that its cluster had when it joined.
+  /// Whether the node has joined, and has received the member list and the tuples that the cluster had at
+  /// that time.
   ///
-  /// It stays true until the node leaves.
+  /// Once `true`, it stays `true` until the node leaves.
   public var isReady: Bool { client.driver.node.isReady }
 
-  /// How many tuples have been received; nil while the node is ready or not a member.
+  /// How many tuples the node has received during its initial sync; nil if the node is ready or is not a
+  /// member.
   public var tupleProgress: TupleProgress? { client.driver.node.tupleProgress }
 
   package var awaitsContacts: Bool { client.driver.node.awaitsContacts }
 
-  /// Waits until the node is ready: it has the members and the tuples of its cluster. Call it after `join`.
+  /// Waits until the node has received the cluster's member list and tuples.
+  ///
+  /// Reads return partial results until then, so call this method after `join` and before you serve requests.
   ///
   /// ```swift
   /// try await node.join(["10.0.0.1:7946"])
@@ -335,7 +244,7 @@ extension GossipNode {
   /// let limit = await node.tuples.text("limits/upload")
   /// ```
   ///
-  /// - Returns: False when the node left before, or the task was cancelled.
+  /// - Returns: `false` if the node left before it was ready, or if the task was cancelled.
   @discardableResult
   public func waitUntilReady() async -> Bool {
     while !isReady {
@@ -351,30 +260,37 @@ extension GossipNode {
 
   private func wakeReadinessWaiters() { client.wakeReadinessWaiters() }
 
-  /// Joins a cluster through the first member that answers. Returns when the node knows the other members.
+  /// Joins a cluster through the first seed that answers, and returns once the node knows the other members.
   ///
-  /// Without an address, it uses ``Configuration/contacts``; without those, it founds a cluster.
+  /// A seed is any running member of the cluster. If you pass no addresses, the node uses
+  /// ``Configuration/contacts``. If that list is empty too, the node bootstraps a new cluster.
   ///
-  /// With no address and members in the data directory, it joins through those of them that answer. If none
-  /// does within `joinTimeout`, it founds the cluster anew and keeps looking for them.
+  /// A node without seeds first tries any members saved in its data directory. If none answers within
+  /// `joinTimeout`, the node bootstraps a new cluster and continues to look for the saved members.
   ///
-  /// Names are resolved repeatedly until `joinTimeout` expires, since a name may receive its address late.
-  /// They are also resolved periodically afterwards, since an address may change.
+  /// Host names are resolved repeatedly until `joinTimeout` expires, so a DNS record may appear late. They
+  /// are also resolved periodically after joining, in case their addresses change.
   ///
-  /// - Parameter addresses: `host:port`; multiaddresses; `srv:NAME`, whose SRV records name members; or
-  ///   `lan`, members with the same cluster name on the local network, where the node founds a cluster when
-  ///   `lan` is the only contact and no member answers. For a node on Unix sockets `unix:DIRECTORY/NUMBER`
-  ///   or, in its own directory, `unix:NUMBER`. One that this node's transport cannot reach is skipped as
-  ///   long as there is another.
-  /// - Throws: `AddressError` when no contact has an address, `JoinError` when none answers within `joinTimeout` or
-  ///   another member has the node's name, or `TransportError` when the local network cannot be asked.
+  /// A seed can have these forms:
+  ///
+  /// - `host:port`, or a multiaddress.
+  /// - `srv:NAME`, for the members in the DNS SRV records of NAME.
+  /// - `lan`, for members with the same cluster name on the local network. If `lan` is the only seed and no
+  ///   member answers, the node bootstraps a new cluster.
+  /// - `unix:DIRECTORY/NUMBER`, for a node on Unix sockets, or `unix:NUMBER` within this node's directory.
+  ///
+  /// - Parameter addresses: The seeds. A seed that this node's transport cannot reach is skipped, as long as
+  ///   there is another seed.
+  /// - Throws: `AddressError` if no seed resolves to an address, `JoinError` if no seed answers within
+  ///   `joinTimeout` or another member uses this node's name, or `TransportError` if the local network cannot
+  ///   be searched.
   public nonisolated func join(_ addresses: [String] = []) async throws {
     let addresses = addresses.isEmpty ? contacts : addresses
     guard !addresses.isEmpty else { return try await join(endpoints: []) }
     try await join(named: addresses)
   }
 
-  /// Joins a cluster through one contact, or the first of several that answers; see ``join(_:)``.
+  /// Joins a cluster through the first of one or more seeds that answers; see ``join(_:)``.
   public nonisolated func join(_ address: String, _ others: String...) async throws {
     try await join([address] + others)
   }
@@ -383,11 +299,13 @@ extension GossipNode {
     try await join([], through: try contactSearch(addresses))
   }
 
-  /// Joins a cluster through whichever member answers first; with no endpoint, founds a cluster or returns to the
-  /// members in the data directory.
+  /// Joins a cluster through the first endpoint that answers.
   ///
-  /// - Throws: `JoinError` when no contact answers within `joinTimeout` or another member has the node's name;
-  ///   `CancellationError` when the task is cancelled before a contact answers.
+  /// If the list is empty, the node rejoins the members saved in its data directory, or bootstraps a new
+  /// cluster.
+  ///
+  /// - Throws: `JoinError` if no seed answers within `joinTimeout` or another member uses this node's name;
+  ///   `CancellationError` if the task is cancelled before a seed answers.
   public func join(endpoints contacts: [Endpoint]) async throws {
     try await join(contacts, through: nil)
   }
@@ -418,14 +336,15 @@ extension GossipNode {
 
   private func giveUpJoining() { client.giveUpJoining() }
 
-  /// Leaves the cluster. First sends the messages that were broadcast and those that neighbours lack, each within
-  /// `leaveTimeout`, or longer while neighbours keep receiving. Tuples that no neighbour has are handed over within
-  /// `TupleRules.handoverTimeout`.
+  /// Leaves the cluster gracefully. Call it before your program exits, or your last messages may be lost.
   ///
-  /// Before that, it hands over the keys of its roles, and lets running calls of its actors finish.
+  /// The node first hands over the keys of its roles, and lets running calls to its actors finish. It then
+  /// waits up to `leaveTimeout` to send its queued broadcasts, and as long again for neighbours to receive
+  /// the messages that they are missing. Both waits last longer while neighbours make progress. Tuples that
+  /// no neighbour has received are replicated within `TupleRules.handoverTimeout`.
   ///
-  /// Ends all sequences of the node. When it returns, the port, the data directory and the store of tuples are free for
-  /// another node. It also works in a task that is cancelled.
+  /// All of the node's sequences finish. When this method returns, another node can use the port, the data
+  /// directory and the tuple store. You can also call it from a cancelled task.
   public func leave() async {
     await drain()
     client.warnOfLastTuples()
@@ -445,7 +364,7 @@ extension GossipNode {
     await finishLog()
   }
 
-  /// The present neighbours.
+  /// The members to which this node currently has a direct link.
   public var neighbours: [Neighbour] {
     client.driver.node.neighbours.map { neighbour in
       Neighbour(
@@ -454,7 +373,7 @@ extension GossipNode {
     }
   }
 
-  /// The node's counters since the start.
+  /// The node's counters since it was created.
   public var statistics: Statistics {
     let snapshots = client.driver.keeper?.writer.record ?? .init()
     return Statistics(
@@ -468,11 +387,14 @@ extension GossipNode {
       tupleStore: client.driver.tupleKeeper?.record, logFailure: client.driver.keeper?.taken.logFailure)
   }
 
-  /// Returns all later events: the lifecycle (which is `initialized` until the first of them), neighbours,
-  /// members, gaps. Ends when the node has left, with `.lifecycle(.destroyed)`.
+  /// Returns a stream of future events: lifecycle changes, changes of neighbours and members, and gaps (lost
+  /// messages).
   ///
-  /// A reader that falls 1,024 behind loses the oldest, which `Statistics.eventsLost` counts. It loses no gap: those
-  /// of one origin merge.
+  /// The lifecycle is `initialized` until the first lifecycle event. When the node has left, the stream
+  /// finishes with `.lifecycle(.destroyed)`.
+  ///
+  /// If you fall 1,024 events behind, the oldest events are dropped and counted in `Statistics.eventsLost`.
+  /// Gaps are never dropped: gaps from the same sender are merged instead.
   public func events() -> AsyncStream<Event> {
     guard lifecycle == .destroyed else { return client.events.subscribe() }
     return AsyncStream { continuation in
@@ -484,14 +406,14 @@ extension GossipNode {
 
 // Messages.
 extension GossipNode {
-  /// The messages that other members broadcast. Several loops share them: each message is delivered to one.
-  /// Ends when the node leaves.
+  /// The messages that other members broadcast. The sequence finishes when the node leaves.
   ///
-  /// Use ``allMessages-swift.property`` for a loop that must see every message. A message counts as handled when its reader asks for
-  /// the next one.
+  /// It works like a work queue: if several loops read it, each message goes to one loop. Use
+  /// ``allMessages-swift.property`` if a loop must see every message. A message is considered handled when
+  /// your loop requests the next message.
   public nonisolated var messages: Messages { Messages(inbox: client.inbox) }
 
-  /// Returns the typed messages of one kind that other members broadcast.
+  /// Returns the messages of one type that other members broadcast, decoded.
   public nonisolated func messages<Value: GossipMessage>(of _: Value.Type) -> TypedMessages<Value> {
     TypedMessages(inbox: client.inbox)
   }

@@ -3,18 +3,19 @@
 import GrapevineCore
 import Synchronization
 
-/// Why a node could not join.
+/// An error that prevents a node from joining a cluster.
 public enum JoinError: Error, Equatable, Sendable, CustomStringConvertible {
-  /// None of these contacts admitted the node in time. ``causes`` has the reasons of those that refused it.
+  /// None of these seeds accepted the node before the timeout. If seeds refused the node, ``causes`` lists
+  /// their reasons.
   case noContactAnswered([String])
-  /// Another living member, at the address `by`, has the node's name.
+  /// Another living member, at the address `by`, already uses this node's name.
   case nameTaken(name: String, by: String)
   /// The node is already a member, or is joining.
   case alreadyJoined
-  /// The node has left; its sequences have ended.
+  /// The node has left the cluster, and its sequences have finished.
   case hasLeft
 
-  /// The reasons for which contacts refused the node, such as other keys; empty when none is known.
+  /// Why seeds refused the node, such as mismatched encryption keys; empty if no reason is known.
   public var causes: [String] {
     guard case .noContactAnswered(let contacts) = self else { return [] }
     return JoinCauses.find(for: contacts)

@@ -4,9 +4,10 @@ import GrapevineCore
 import GrapevineTransport
 
 extension GossipNode {
-  /// Notices for people, such as a clock that is wrong; each is sent once. Ends when the node has left.
+  /// Warnings for an operator, for example about a wrong clock. Each notice is delivered once.
   ///
-  /// Each read returns a new sequence. The first one also receives the earlier notices.
+  /// Each access returns a new stream, which finishes when the node has left. The first stream also receives
+  /// earlier notices.
   public nonisolated var notices: AsyncStream<Notice> { client.notices.subscribe() }
 }
 

@@ -3,7 +3,7 @@
 import GrapevineCore
 
 extension GossipNode {
-  /// Runs a job on one of the members that make this call with the same key. Returns when the node leaves or the task is cancelled.
+  /// Runs a singleton job on one of the members that call this method with the same key.
   ///
   /// ```swift
   /// try await node.runAsOwner(of: "cleanup", restartAfter: .seconds(1)) { term in
@@ -14,17 +14,23 @@ extension GossipNode {
   /// }
   /// ```
   ///
-  /// The job starts whenever this member becomes the owner. It is cancelled when another member may be, and that member waits for
-  /// it to return. A job that returns by itself keeps the key here, and runs again in the next term. A job that throws gives the
-  /// notice `jobFailed`, and starts again. One that ignores its cancellation is left behind a second after `handoverTimeout`.
+  /// The job starts whenever this member becomes the key's owner. When ownership may have moved, the job is
+  /// cancelled, and the new owner waits for it to return. If the job ignores the cancellation, the wait stops
+  /// one second after `handoverTimeout`.
+  ///
+  /// If the job returns on its own, this member remains the owner, and runs the job again in its next term of
+  /// ownership. If the job throws, the node reports the notice `jobFailed` and restarts the job.
+  ///
+  /// This method returns when the node leaves or the task is cancelled.
   ///
   /// - Parameters:
-  ///   - key: Up to 195 bytes of UTF-8. The members offer the role `jobs/KEY`.
-  ///   - restartAfter: The pause after a failure. It doubles with each further one, up to a minute. A job that has run for a
-  ///     minute begins with this pause again.
-  ///   - rules: The least number of members, and the timeout of a handover.
-  ///   - job: Receives a term for fencing.
-  /// - Throws: `ConfigurationError` when this node runs the key already; the errors of ``GossipRole/offer()``.
+  ///   - key: The job's name, up to 195 bytes of UTF-8. The members offer the role `jobs/KEY`.
+  ///   - restartAfter: The delay before a failed job restarts. It doubles with each further failure, up to a
+  ///     minute, and resets once the job has run for a minute.
+  ///   - rules: The quorum and the handover timeout.
+  ///   - job: The job, which receives a fencing token.
+  /// - Throws: `ConfigurationError` if this node already runs a job with this key, or an error from
+  ///   ``GossipRole/offer()``.
   public nonisolated func runAsOwner(
     of key: String, restartAfter: Duration, rules: RoleRules = RoleRules(),
     _ job: @escaping @Sendable (OwnerTerm) async throws -> Void
@@ -32,7 +38,8 @@ extension GossipNode {
     try await OwnedJob(key, of: self, rules, restartAfter: restartAfter).run(job)
   }
 
-  /// Runs a job with stored state, as ``runAsOwner(of:restartAfter:rules:_:)`` runs one with a term.
+  /// Runs a singleton job like ``runAsOwner(of:restartAfter:rules:_:)``, but with stored state instead of a
+  /// fencing token.
   ///
   /// ```swift
   /// try await node.runAsOwner(of: "import", storing: 0, in: MemoryStateStore()) { position in
@@ -43,16 +50,18 @@ extension GossipNode {
   /// }
   /// ```
   ///
-  /// Each start claims the key and loads its value. A failed save cancels the job, and counts as its failure.
+  /// Each time the job starts, the node claims the key in the store and loads its state. If a save fails, the
+  /// job is cancelled and treated as failed.
   ///
   /// - Parameters:
-  ///   - key: Up to 195 bytes of UTF-8.
-  ///   - initial: The value before the first save.
-  ///   - store: The same on all members.
-  ///   - restartAfter: The first pause after a failure.
-  ///   - rules: The least number of members, and the timeouts.
-  ///   - job: Receives the state.
-  /// - Throws: `ConfigurationError` also when the other members use another store.
+  ///   - key: The job's name, up to 195 bytes of UTF-8.
+  ///   - initial: The state to use if none has been saved yet.
+  ///   - store: The store for the state. All members must use the same store.
+  ///   - restartAfter: The initial delay before a failed job restarts.
+  ///   - rules: The quorum and the timeouts.
+  ///   - job: The job, which receives the state.
+  /// - Throws: The same errors as a job without state, and `ConfigurationError` if the other members use a
+  ///   different store.
   public nonisolated func runAsOwner<Value: Codable & Sendable>(
     of key: String, storing initial: Value, in store: any StateStore, restartAfter: Duration = .seconds(1),
     rules: RoleRules = RoleRules(), _ job: @escaping @Sendable (StoredState<Value>) async throws -> Void
@@ -60,13 +69,14 @@ extension GossipNode {
     try await OwnedJob(key, of: self, rules, restartAfter: restartAfter).run(storing: initial, in: store, job)
   }
 
-  /// Runs a job as ``runAsOwner(of:restartAfter:rules:_:)`` does, until it throws. Another member then takes over.
+  /// Runs a singleton job like ``runAsOwner(of:restartAfter:rules:_:)``, but rethrows the job's error instead
+  /// of restarting it. Another member then takes over.
   ///
-  /// An error that all members meet, such as a second without the database, ends the job on all of them. This member waits without
-  /// a limit for a job that it has cancelled.
+  /// An error that affects every member, such as a one-second database outage, therefore stops the job on all
+  /// members. When this member cancels the job, it waits for the job to return without a timeout.
   ///
-  /// - Throws: The job's error, unless it was cancelled. `ConfigurationError` when this node runs the key already; the errors of
-  ///   ``GossipRole/offer()``.
+  /// - Throws: The job's error, unless the job was cancelled; `ConfigurationError` if this node already runs
+  ///   a job with this key; or an error from ``GossipRole/offer()``.
   public nonisolated func runAsOwner(
     of key: String, rules: RoleRules = RoleRules(),
     _ job: @escaping @Sendable (OwnerTerm) async throws -> Void

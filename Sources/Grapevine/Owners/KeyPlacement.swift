@@ -4,28 +4,29 @@ import GrapevineCore
 
 /// A member that offers a role.
 public struct KeyOwner: Sendable, Hashable {
-  /// The member; `GossipNode.send` and `Members.member(_:)` accept it.
+  /// The member's id, which you can pass to `GossipNode.send` and `Members.member(_:)`.
   public let id: StableID
-  /// Its present run.
+  /// The member's current process instance.
   public let run: MemberID
 
   package init(id: StableID, run: MemberID) { (self.id, self.run) = (id, run) }
 }
 
-/// The members that offer a role at one moment, and the keys of each.
+/// A snapshot of the members that offer a role, which determines the owner of each key.
 ///
-/// Nodes that know the same members agree on every key. A member that comes or goes moves only its own share, and a member that
-/// restarts with its name has the same share again.
+/// Nodes that know the same members agree on every owner. When a member joins or leaves, only that member's
+/// share of the keys moves. A member that restarts with the same name receives the same keys again.
 public struct KeyPlacement: Sendable, Equatable {
-  /// The members, in an order without meaning that is the same everywhere.
+  /// The members that offer the role, in an arbitrary order that is the same on every node.
   public let members: [KeyOwner]
 
   package init(_ members: [KeyOwner]) { self.members = members.sorted { $0.id < $1.id } }
 
-  /// Returns the owner of a key; nil when no member offers the role.
+  /// Returns the owner of a key; nil if no member offers the role.
   public func owner(of key: String) -> KeyOwner? { owner(ofHash: Self.hash(key)) }
 
-  /// Returns up to `count` members for a key: its owner, and then those that would follow it.
+  /// Returns up to `count` members for a key: its owner, followed by its successors in the order in which
+  /// they would take over.
   public func owners(of key: String, count: Int) -> [KeyOwner] {
     let hash: UInt64 = Self.hash(key)
     return Array(members.sorted { Self.weight(hash, $0) > Self.weight(hash, $1) }.prefix(max(0, count)))

@@ -2,22 +2,25 @@
 
 import GrapevineCore
 
-/// The token of one instance of a key. A store that refuses writes with less than the greatest term that it has seen for the key
-/// is safe from earlier instances.
+/// A fencing token that identifies one period of ownership of a key.
 ///
-/// Terms are unique and totally ordered. Each exceeds all terms that its member had heard of when the key came to it.
+/// To protect a database from a previous owner that is still running, send the term with every write. Make
+/// the database reject a write whose term is lower than the highest term that it has seen for the key.
+///
+/// Terms are unique and totally ordered. A new term is higher than every term that its member knew of when it
+/// became the owner.
 public struct OwnerTerm: Sendable, Hashable, Comparable, Codable, CustomStringConvertible {
-  /// The first part of the order. Instances that overlap may have the same number.
+  /// The primary sort key. Two owners that overlap in time may have the same number.
   public let number: Int64
-  /// The run of the owner, which breaks ties.
+  /// The owner's process instance, which breaks ties.
   public let run: MemberID
 
-  /// Orders by number, and then by run.
+  /// Compares terms by `number`, and then by `run`.
   public static func < (left: OwnerTerm, right: OwnerTerm) -> Bool {
     (left.number, left.run) < (right.number, right.run)
   }
 
-  /// 33 characters that sort as the terms do, for a text column.
+  /// A string of 33 characters that sorts in the same order as the terms, for use in a text column.
   public var description: String { "\(MemberID(UInt64(clamping: number)))-\(run)" }
 }
 

@@ -2,38 +2,44 @@
 
 import GrapevineCore
 
-/// The limits of a member that offers a role.
+/// The quorum and timeouts of a host, which is a member that offers a role.
 public struct RoleRules: Sendable, Equatable {
-  /// The least number of members that offer the role and can reach each other; with fewer, this member runs no key. With more than
-  /// half of the most that run at once, the minority of a partition stops before the majority takes over.
+  /// The quorum: how many of the role's hosts must be reachable, including this host, for it to run entities
+  /// and jobs.
   ///
-  /// Default: 1, chosen here: every side of a partition continues.
+  /// To prevent split brain, choose a majority of the largest number of hosts that ever run together. For
+  /// example, with four hosts and a fifth during deploys, use 3. The minority side of a partition then stops
+  /// before the majority takes over.
+  ///
+  /// Default: 1, so both sides of a partition continue.
   public var leastMembers: Int = 1
 
-  /// The time that a new owner waits for the confirmation of the others, and that an instance may take to stop.
+  /// How long a key's new owner waits for the other hosts to confirm the handover, and how long an entity or
+  /// job may take to stop.
   ///
-  /// Default: 10 s, chosen here: the failure of one member is detected by then.
+  /// Default: 10 s, enough to detect the failure of one member.
   public var handoverTimeout: Duration = .seconds(10)
 
-  /// The time after which the start of an entity is cancelled. Calls that still wait then start it again.
+  /// How long an entity may take to start before the start is cancelled. Calls that are still waiting then
+  /// start the entity again.
   ///
-  /// Default: none, chosen here: only the program knows how long its entities load.
+  /// Default: nil (no timeout), because only your program knows how long its entities take to load.
   public var startTimeout: Duration?
 
-  /// The time that a `StateStore` has for a claim or a save. After that, the call has failed.
+  /// How long a `StateStore` may take to claim a key or to save state before the operation fails.
   ///
-  /// Default: 10 s, chosen here: a third of a call's timeout, so that the caller learns the cause.
+  /// Default: 10 s, a third of the timeout of a remote call, so that the caller learns the cause.
   public var storeTimeout: Duration = .seconds(10)
 
   /// The time after a timeout at which an instance that ignores its cancellation is left behind. Chosen here.
   package static var cancelledTime: Duration { .seconds(1) }
 
-  /// Creates rules.
+  /// Creates rules with a quorum and a handover timeout.
   public init(leastMembers: Int = 1, handoverTimeout: Duration = .seconds(10)) {
     (self.leastMembers, self.handoverTimeout) = (leastMembers, handoverTimeout)
   }
 
-  /// Creates rules with a limit for the start of an entity.
+  /// Creates rules that also limit how long an entity may take to start.
   public init(leastMembers: Int = 1, handoverTimeout: Duration = .seconds(10), startTimeout: Duration) {
     self.init(leastMembers: leastMembers, handoverTimeout: handoverTimeout)
     self.startTimeout = startTimeout

@@ -3,12 +3,13 @@
 import GrapevineCore
 
 extension GossipNode {
-  /// Joins through ``Configuration/contacts``, serves until the task is cancelled, and leaves the cluster.
+  /// Joins through ``Configuration/contacts``, runs until the task is cancelled, and then leaves gracefully.
   ///
-  /// It has the shape of `Service` of swift-service-lifecycle. A node that has joined already keeps its cluster. The call
-  /// also returns when another task calls `leave`.
+  /// The signature matches `Service` from swift-service-lifecycle. A node that has already joined stays in
+  /// its cluster. This method also returns if another task calls `leave`.
   ///
-  /// - Throws: The errors of `join`; `JoinError.nameTaken` when the node loses its name later. The node has left then.
+  /// - Throws: The same errors as `join`, or `JoinError.nameTaken` if the node later loses its name to
+  ///   another member. The node has left by the time the error is thrown.
   public nonisolated func run() async throws {
     do {
       try await serve()
@@ -20,12 +21,13 @@ extension GossipNode {
     await leave()
   }
 
-  /// Runs as ``run()`` does, until the task is cancelled or `shutdown` returns or throws.
+  /// Runs the node like ``run()``, until the task is cancelled or `shutdown` returns or throws.
   ///
-  /// With swift-service-lifecycle, `ClosureService { try await node.run(until: gracefulShutdown) }` leaves in order at
-  /// SIGTERM.
+  /// With swift-service-lifecycle, `ClosureService { try await node.run(until: gracefulShutdown) }` shuts the
+  /// node down gracefully on SIGTERM.
   ///
-  /// - Parameter shutdown: Waits until the node is to leave. It must end when its task is cancelled.
+  /// - Parameter shutdown: A closure that returns when the node should leave. It must also finish when its
+  ///   task is cancelled.
   public nonisolated func run(until shutdown: @escaping @Sendable () async throws -> Void) async throws {
     try await withThrowingTaskGroup(of: Void.self) { group in
       group.addTask { try await self.run() }
@@ -36,7 +38,7 @@ extension GossipNode {
     }
   }
 
-  /// Leaves the cluster: ``leave()`` under the name that other server libraries use.
+  /// Leaves the cluster gracefully. This is ``leave()`` under the name that other server libraries use.
   public func shutdown() async { await leave() }
 
   /// Joins if necessary, and returns when the task is cancelled or the node has left.

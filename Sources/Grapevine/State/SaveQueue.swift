@@ -1,10 +1,15 @@
 // The order of updates and saves. It has no task and no clock, so tests run it in virtual time.
 
-/// An update of stored state was not confirmed. Its entity or job has been stopped, unless only the caller was cancelled.
+/// An error for an update to stored state that the store did not confirm.
+///
+/// The entity or job has been stopped, unless the only cause was that the calling task was cancelled.
 public struct StateError: Error, Codable, Equatable, CustomStringConvertible {
-  /// Whether the store may have the update all the same. When this is false, the update can be repeated.
+  /// Whether the update may have been committed despite this error.
   ///
-  /// The error of a call to an entity is about the whole call: it is also true when the function has made another update or remote call.
+  /// If `false`, it is safe to retry. If `true`, read the state first.
+  ///
+  /// When a call to an entity throws this error, the value covers the whole call. It is then also `true` if
+  /// the function made another update or a remote call.
   public let mayHaveCounted: Bool
   /// The cause.
   public let cause: String

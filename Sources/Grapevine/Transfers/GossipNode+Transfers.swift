@@ -3,7 +3,7 @@
 import GrapevineCore
 import Synchronization
 
-/// A large message of this node on its way.
+/// A handle to follow or cancel a large message that this node is sending.
 ///
 /// ## Topics
 ///
@@ -13,10 +13,12 @@ import Synchronization
 /// - ``TransferFailure``
 /// - ``TransferID``
 public struct OutgoingTransfer: Sendable {
-  /// Which message it is; receivers have the same number.
+  /// The id of the message. Receivers see the same id.
   public let id: TransferID
-  /// Its progress and its outcome, from the beginning on. Ends with its completion, its cancellation or the node; a
-  /// reader that falls far behind loses the oldest.
+  /// The transfer's progress since it started, followed by its outcome.
+  ///
+  /// The stream finishes when the transfer completes or is cancelled, or when the node leaves. If you fall
+  /// far behind, the oldest updates are dropped.
   public let updates: AsyncStream<TransferUpdate>
   private let node: GossipNode
 
@@ -26,15 +28,18 @@ public struct OutgoingTransfer: Sendable {
     self.node = node
   }
 
-  /// Withdraws it: members that do not have all of it forget it.
+  /// Cancels the transfer. Members that have received only part of the message discard it.
   ///
-  /// - Returns: False when all neighbours have it, or when the node has ended it already.
+  /// - Returns: `false` if all neighbours have already received the message, or if the transfer is already
+  ///   over.
   @discardableResult
   public func cancel() async -> Bool { await node.cancelTransfer(id) }
 
-  /// Waits until every neighbour has all of it, or it is cancelled or fails.
+  /// Waits until every neighbour has received the whole message, or until the transfer is cancelled or fails.
   ///
-  /// - Returns: Whether every neighbour has it. Read either this or `updates`.
+  /// Use either this method or `updates`, but not both.
+  ///
+  /// - Returns: Whether every neighbour has received the message.
   public func handedOver() async -> Bool {
     for await update in updates {
       if case .completed = update { return true }
@@ -44,13 +49,16 @@ public struct OutgoingTransfer: Sendable {
 }
 
 extension GossipNode {
-  /// Updates of all large messages from now on, sent and received: progress in steps of about one per cent,
-  /// completion, cancellation, failure. Ends when the node has left.
+  /// Future updates about all incoming and outgoing large messages: progress in steps of about 1 %,
+  /// completion, cancellation and failure.
   ///
-  /// Each read returns a new sequence. A reader that falls 1,024 updates behind loses the oldest.
+  /// Each access returns a new stream, which finishes when the node has left. If you fall 1,024 updates
+  /// behind, the oldest updates are dropped.
   ///
-  /// Every message that exceeds a datagram counts. One of up to 256 KiB travels in the log all the same: its sender gets one
-  /// progress when it begins, and a receiver's `total` includes its topic and order. Up to 16 KiB it reports only its outcome.
+  /// The stream covers every message that is larger than a datagram. A message of up to 256 KiB is sent
+  /// through the message log rather than as a transfer: its sender reports progress only once, at the start,
+  /// and a receiver's `total` includes the topic and the ordering data. For a message of up to 16 KiB, only
+  /// the outcome is reported.
   public nonisolated var transfers: AsyncStream<TransferUpdate> {
     client.wantsLongReports.store(true, ordering: .relaxed)
     return transferUpdates
@@ -59,16 +67,16 @@ extension GossipNode {
   /// Updates of the messages that travel as transfers anyway.
   package nonisolated var transferUpdates: AsyncStream<TransferUpdate> { client.transfers.subscribe() }
 
-  /// Broadcasts bytes of any length up to `largeLimit` as a transfer, and returns a handle to watch and to cancel it.
+  /// Broadcasts up to `largeLimit` bytes as a transfer, and returns a handle to follow or cancel it.
   ///
-  /// `broadcast` does the same with more than 256 KiB, without a handle.
+  /// `broadcast` also sends messages above 256 KiB as transfers, but returns no handle.
   ///
   /// - Parameters:
-  ///   - payload: One byte at least; copied once.
-  ///   - topic: Up to 255 bytes of UTF-8; none for a message to all members.
-  ///   - order: Its position among the ordered messages; later ones are delivered after it.
-  /// - Throws: `BroadcastError.tooLarge`, `.topicTooLong`, `.empty`, `.notConnected`, or `CancellationError`; then it
-  ///   was not sent.
+  ///   - payload: The message, at least one byte. The node copies it once.
+  ///   - topic: The topic, up to 255 bytes of UTF-8. Omit it to reach all members.
+  ///   - order: The ordering guarantee. Later ordered messages wait for this message.
+  /// - Throws: `BroadcastError.tooLarge`, `.topicTooLong`, `.empty` or `.notConnected`; or
+  ///   `CancellationError`. In every case, the message was not sent.
   public nonisolated(nonsending) func transfer(
     _ payload: [UInt8], topic: String = "", order: MessageOrder = .unordered
   ) async throws -> OutgoingTransfer {
@@ -89,10 +97,14 @@ extension GossipNode {
     return OutgoingTransfer(id: id, updates: updates, node: self)
   }
 
-  /// Cancels a large message. This node's own is cancelled wherever it is incomplete; another member's only
-  /// here. Members that receive all of it before the withdrawal deliver it.
+  /// Cancels a large message.
   ///
-  /// - Returns: False when it is complete or not known, or when it is in the log and that has no room for its withdrawal.
+  /// If this node sent the message, it is cancelled on every member that has not received all of it. A member
+  /// that receives the whole message before the cancellation still delivers it. If another member sent the
+  /// message, it is cancelled only on this node.
+  ///
+  /// - Returns: `false` if the message is complete or unknown, or if it is in the message log and the log has
+  ///   no space for the cancellation.
   @discardableResult
   public func cancelTransfer(_ id: TransferID) -> Bool { client.cancelTransfer(id) }
 

@@ -3,7 +3,7 @@
 import GrapevineCore
 
 extension Tuple {
-  /// The key as one that can be shown, compared and used in a set.
+  /// The key as a `TupleKey`, which you can print, compare and hash.
   public var name: TupleKey { TupleKey(key) }
 
   /// The key as text; nil when it is not UTF-8.
@@ -12,20 +12,22 @@ extension Tuple {
   /// The value as text; nil when it is not UTF-8.
   public var text: String? { String(validating: value, as: UTF8.self) }
 
-  /// Decodes the value as a `Codable` type that was published with `encoding:`.
+  /// Decodes a `Codable` value that was published with `encoding:`.
   ///
-  /// - Throws: `CodingFailure` when it is none.
+  /// - Throws: `CodingFailure` if the value cannot be decoded as this type.
   public func decoded<Value: Decodable>(as type: Value.Type) throws(CodingFailure) -> Value {
     try BinaryCoding.decode(type, from: value)
   }
 }
 
-/// A change of a tuple.
+/// A change to a tuple.
 public struct TupleChange: Sendable, Equatable {
   /// The kind of change: `published`, `renewed`, `removed`, `expired` or `departed`.
   public var kind: TupleChangeKind
-  /// The tuple after the change. When it is gone, its value is empty and its version that of the removal, or for one
-  /// that expired or departed its last.
+  /// The tuple after the change.
+  ///
+  /// If the tuple no longer exists, its value is empty. A removed tuple carries the version of the removal,
+  /// and an expired or departed tuple carries its last version.
   public var tuple: Tuple
 
   /// Creates a change.
@@ -40,13 +42,14 @@ public struct TupleChange: Sendable, Equatable {
   public var isPresent: Bool { kind == .published || kind == .renewed }
 }
 
-/// An element of a watch of tuples.
+/// An element of a watch: first the current tuples, then `upToDate`, and then changes.
 public enum TupleNews: Sendable, Equatable {
-  /// A tuple that was there when the watch began, or a later state of it; before `upToDate`.
+  /// A tuple that existed when the watch started, possibly with a newer value. These elements precede
+  /// `upToDate`.
   case present(Tuple)
-  /// All tuples that existed when the watch began have been returned. This is sent once.
+  /// Marks the end of the initial tuples. It occurs once.
   case upToDate
-  /// Something changed since; after `upToDate`.
+  /// A later change. These elements follow `upToDate`.
   case changed(TupleChange)
 }
 
@@ -68,13 +71,13 @@ extension TupleNews: CustomStringConvertible {
 }
 
 extension Tuple: CustomStringConvertible {
-  /// Key and value, such as `service/web = 10.0.0.4:80`; bytes that are no text as hexadecimal digits.
+  /// The key and value, such as `service/web = 10.0.0.4:80`. Binary data appears in hexadecimal.
   public var description: String { "\(name) = \(TupleKey(value))" }
 }
 
-/// Which tuples are watched.
+/// The keys that a watch covers.
 public enum TupleScope: Sendable, Hashable {
-  /// All.
+  /// All tuples.
   case everything
   /// Tuples with keys that begin with these bytes.
   case prefix(TupleKey)
@@ -99,10 +102,10 @@ public enum TupleScope: Sendable, Hashable {
   }
 }
 
-/// When a write of a tuple returns.
+/// How far a write must progress before `publish` or `remove` returns.
 public enum TupleAcknowledgement: Sendable, Hashable {
-  /// When the node has accepted it: the tuple applies locally, and is being sent to others.
+  /// The write is applied on this node, and is being sent to the other members.
   case taken
-  /// When it is also on this node's disk. Without a store the same as `taken`.
+  /// The write is also on this node's disk. Without a store, this is the same as `taken`.
   case stored
 }

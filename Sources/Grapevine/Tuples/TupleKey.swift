@@ -1,15 +1,15 @@
 // The names of tuples: any bytes, though mostly text.
 
-/// The key of a tuple: up to 255 bytes, mostly text such as `service/web`.
+/// The key of a tuple: up to 255 bytes, usually text such as `service/web`.
 ///
-/// Keys are ordered and compared by their bytes; text by its UTF-8, without any normalisation.
+/// Keys are compared and sorted by their bytes. Text is encoded as UTF-8, without Unicode normalisation.
 public struct TupleKey: Hashable, Comparable, Sendable, ExpressibleByStringInterpolation,
   CustomStringConvertible
 {
   /// The bytes.
   public var bytes: [UInt8]
 
-  /// Creates a key from bytes. One that is too long is refused when it is used.
+  /// Creates a key from bytes. The length is checked only when you use the key.
   public init(_ bytes: [UInt8]) { self.bytes = bytes }
 
   /// Creates a key of the UTF-8 bytes of `text`.

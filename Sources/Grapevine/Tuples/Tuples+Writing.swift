@@ -3,26 +3,28 @@
 import GrapevineCore
 
 extension Tuples {
-  /// Writes a tuple: bytes at a key. It applies locally when this returns, and is sent to all members.
+  /// Sets the value of a key. The write is applied on this node when the method returns, and is replicated to
+  /// all members.
   ///
-  /// A node that is not a member may write too; its tuples are sent when it has joined. This waits while
-  /// neighbours do not keep up.
+  /// You can write before the node has joined; the tuples are then replicated after it joins. If neighbours
+  /// cannot keep up, the method waits (back pressure).
   ///
-  /// A condition is checked against the tuples that this node knows. Another member may write the same key at
-  /// the same time: both writes succeed, and the greater version wins in the end. So a condition saves
-  /// useless writes, and is safe among the tasks of one node, but it is neither a lock nor an election. Those
-  /// need consensus.
+  /// A condition is checked only against this node's copy of the map. If two members write the same key
+  /// concurrently, both writes succeed, and the higher version eventually wins. A condition therefore avoids
+  /// needless writes, and is safe among the tasks of one node. Do not use it for a distributed lock or leader
+  /// election, which require consensus.
   ///
   /// - Parameters:
-  ///   - key: Up to 255 bytes.
-  ///   - value: Up to `TupleRules.valueLimit` bytes.
-  ///   - lifetime: How long it lives.
-  ///   - condition: A condition for the write; nil for none.
-  ///   - acknowledged: When to return.
-  /// - Returns: The version written.
-  /// - Throws: `TupleError`: nothing was written. `TupleStoreError`: the tuple applies in the cluster but is
-  ///   not yet on this node's disk; the node retries. `CancellationError`: nothing was written if this was
-  ///   waiting for room, and the tuple applies if this was waiting for the disk.
+  ///   - key: The key, up to 255 bytes.
+  ///   - value: The value, up to `TupleRules.valueLimit` bytes.
+  ///   - lifetime: Whether the tuple is permanent, has a TTL, or is ephemeral.
+  ///   - condition: A condition for the write, or nil to write unconditionally.
+  ///   - acknowledged: Whether to wait until the write is on this node's disk.
+  /// - Returns: The version of the write.
+  /// - Throws: `TupleError` if nothing was written. `TupleStoreError` if the write is applied in the cluster
+  ///   but is not on this node's disk yet; the node retries the disk write. `CancellationError` if the task
+  ///   is cancelled: during back pressure nothing was written, but during the wait for the disk the write is
+  ///   applied.
   @discardableResult
   public nonisolated(nonsending) func publish(
     _ key: TupleKey, _ value: [UInt8], lifetime: TupleLifetime = .permanent,
@@ -48,7 +50,7 @@ extension Tuples {
     return written.result
   }
 
-  /// Writes text, as UTF-8; see `publish` for bytes.
+  /// Sets the value of a key to UTF-8 text. The `publish` method for bytes describes the details.
   @discardableResult
   public nonisolated(nonsending) func publish(
     _ key: TupleKey, _ text: String, lifetime: TupleLifetime = .permanent,
@@ -58,9 +60,10 @@ extension Tuples {
     try await publish(key, Array(text.utf8), lifetime: lifetime, if: condition, acknowledged: acknowledged)
   }
 
-  /// Writes a `Codable` value, as `BinaryCoding` encodes it; see `publish` for bytes.
+  /// Sets the value of a key to a `Codable` value, encoded with `BinaryCoding`. The `publish` method for
+  /// bytes describes the details.
   ///
-  /// - Throws: also `CodingFailure` when the value cannot be encoded.
+  /// - Throws: The same errors as for bytes, or `CodingFailure` if the value cannot be encoded.
   @discardableResult
   public nonisolated(nonsending) func publish<Value: Encodable>(
     _ key: TupleKey, encoding value: Value, lifetime: TupleLifetime = .permanent,
@@ -70,7 +73,7 @@ extension Tuples {
       key, try BinaryCoding.encode(value), lifetime: lifetime, if: condition, acknowledged: acknowledged)
   }
 
-  /// Writes bytes that expire after `time`, 1 ms to 10 years, unless written again; see `publish`.
+  /// Writes bytes with a TTL of 1 ms to 10 years. The tuple expires after `time`, unless you write it again.
   @discardableResult
   public nonisolated(nonsending) func publish(
     _ key: TupleKey, _ value: [UInt8], expiresAfter time: Duration, if condition: TupleCondition? = nil,
@@ -80,7 +83,7 @@ extension Tuples {
       key, value, lifetime: .expires(after: time), if: condition, acknowledged: acknowledged)
   }
 
-  /// Writes text that expires after `time`, 1 ms to 10 years, unless written again; see `publish`.
+  /// Writes text with a TTL of 1 ms to 10 years. The tuple expires after `time`, unless you write it again.
   @discardableResult
   public nonisolated(nonsending) func publish(
     _ key: TupleKey, _ text: String, expiresAfter time: Duration, if condition: TupleCondition? = nil,
@@ -90,10 +93,11 @@ extension Tuples {
       key, Array(text.utf8), lifetime: .expires(after: time), if: condition, acknowledged: acknowledged)
   }
 
-  /// Writes several tuples of one lifetime in order, which is cheaper than writing them one by one.
+  /// Writes several tuples with the same lifetime, in order. This is cheaper than writing them one by one.
   ///
-  /// - Returns: Their versions, in the same order.
-  /// - Throws: As `publish`; at the first error it stops, and the tuples before that one were written.
+  /// - Returns: The versions of the writes, in the same order.
+  /// - Throws: The same errors as a single `publish`. The batch is not atomic: it stops at the first error,
+  ///   and the earlier tuples remain written.
   @discardableResult
   public nonisolated(nonsending) func publish(
     contentsOf tuples: [(key: TupleKey, value: [UInt8])], lifetime: TupleLifetime = .permanent,
@@ -112,10 +116,11 @@ extension Tuples {
     return versions
   }
 
-  /// Removes a tuple. The removal is sent to all members like a write.
+  /// Removes a tuple. The removal is replicated to all members like a write.
   ///
-  /// - Returns: The version of the removal; nil when this node knows no such tuple, and nothing was removed.
-  /// - Throws: As `publish`.
+  /// - Returns: The version of the removal; nil if this node knows no such tuple, in which case nothing was
+  ///   removed.
+  /// - Throws: The same errors as `publish`.
   @discardableResult
   public nonisolated(nonsending) func remove(
     _ key: TupleKey, if condition: TupleCondition? = nil, acknowledged: TupleAcknowledgement = .stored
@@ -129,14 +134,15 @@ extension Tuples {
     return written.result
   }
 
-  /// Merges a version from outside of the cluster unchanged, unless this node has a later one. It is sent to
-  /// all members.
+  /// Imports a record from outside the cluster with its original version, unless this node has a newer
+  /// version. The record is replicated to all members.
   ///
-  /// For bridges: clusters that merge each other's tuples end with the same map, including removals and lifetimes.
-  /// Several bridges, and repeated merges, do no harm.
+  /// Use it to bridge clusters. Clusters that merge each other's records converge to the same map, including
+  /// removals and lifetimes. It is safe to run several bridges, and to merge a record repeatedly.
   ///
   /// - Returns: Whether the version was new to this node.
-  /// - Throws: As `publish`; `TupleError.lifetimeOutOfRange` for one that ends before it was written.
+  /// - Throws: The same errors as `publish`, including `TupleError.lifetimeOutOfRange` if the record expires
+  ///   before the time at which it was written.
   @discardableResult
   public nonisolated(nonsending) func merge(_ stored: StoredTuple) async throws -> Bool {
     try await node.retry { client in

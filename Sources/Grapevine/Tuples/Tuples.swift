@@ -4,20 +4,22 @@ import GrapevineCore
 import GrapevineTransport
 
 extension GossipNode {
-  /// The map of tuples that all members of the cluster have.
+  /// The cluster's replicated key-value map.
   public nonisolated var tuples: Tuples { Tuples(node: self) }
 }
 
-/// The map of tuples: keys and values that any member writes and all members receive.
+/// A replicated key-value map that every member can read and write. Each key-value pair is called a tuple.
 ///
-/// Each member holds the whole map and answers from its own copy at once; writes travel by gossip. Of several
-/// writes of one key, the greatest version wins on every member, so all copies become equal when writing
-/// stops (eventual consistency). This is no consensus: two members may read different values at one moment,
-/// and an acknowledged write is replaced when one with a greater version arrives.
+/// Every member stores the whole map, so reads are local and immediate. Writes spread by gossip. If several
+/// members write the same key, the highest version wins on every member, so all copies converge once writing
+/// stops (eventual consistency).
 ///
-/// With `TupleRules` nil in the core's configuration there is no map, and every write throws
-/// `TupleError.disabled`. This value keeps its node alive; the sequences it returns do not, and end with the
-/// node.
+/// The map does not use consensus. Two members may read different values at the same time, and an
+/// acknowledged write is replaced if a write with a higher version arrives.
+///
+/// If `tuples` is nil in the core configuration, the map is disabled, and every write throws
+/// `TupleError.disabled`. This value holds a strong reference to its node. The sequences that it returns do
+/// not, and they finish when the node stops.
 ///
 /// ## Topics
 ///
@@ -45,25 +47,25 @@ public struct Tuples: Sendable {
 
   init(node: GossipNode) { self.node = node }
 
-  /// Returns the tuple of a key, as far as this node knows; nil when there is none.
+  /// Returns the tuple for a key from this node's copy of the map; nil if the key does not exist.
   public nonisolated(nonsending) func tuple(_ key: TupleKey) async -> Tuple? {
     await node.withClient { $0.driver.tuple(at: key) }
   }
 
-  /// Returns the tuple of a key or its tombstone, as far as this node knows; nil when there is neither.
+  /// Returns the tuple or tombstone for a key from this node's copy of the map; nil if neither exists.
   public nonisolated(nonsending) func stored(_ key: TupleKey) async -> StoredTuple? {
     await node.storedTuple(at: key)
   }
 
-  /// Returns the value of a key, as far as this node knows; nil when it has none.
+  /// Returns the value of a key from this node's copy of the map; nil if the key does not exist.
   public nonisolated(nonsending) func value(_ key: TupleKey) async -> [UInt8]? { await tuple(key)?.value }
 
-  /// Returns the value of a key as text; nil when it has none or that is not UTF-8.
+  /// Returns the value of a key as text; nil if the key does not exist or its value is not valid UTF-8.
   public nonisolated(nonsending) func text(_ key: TupleKey) async -> String? { await tuple(key)?.text }
 
-  /// Returns the value of a key that was published with `encoding:`; nil when it has none.
+  /// Decodes a value that was published with `encoding:`. Returns nil if the key does not exist.
   ///
-  /// - Throws: `CodingFailure` when the value is not one of this type.
+  /// - Throws: `CodingFailure` if the value cannot be decoded as this type.
   public nonisolated(nonsending) func value<Value: Decodable>(
     _ key: TupleKey, as type: Value.Type
   ) async throws(CodingFailure) -> Value? {
@@ -71,50 +73,53 @@ public struct Tuples: Sendable {
     return try BinaryCoding.decode(type, from: tuple.value[...], context: node.coding)
   }
 
-  /// Returns the tuples with keys that begin with `prefix`, in order of their keys; all of them by default.
+  /// Returns the tuples whose keys start with `prefix`, sorted by key. Without a prefix, it returns all
+  /// tuples.
   public func all(prefix: TupleKey = "") async -> [Tuple] { await node.tuples(prefix: prefix) }
 
-  /// The removals that this node remembers, which count as tuples for the limits of the map; nil when there are none.
+  /// The removals that this node still remembers; nil if there are none. They count towards the limits of the
+  /// map.
   public var removals: TupleRemovals? { get async { await node.tupleRemovals } }
 
-  /// Returns a backup: all records of this node at one moment, including tombstones, as a store keeps them.
+  /// Returns a consistent snapshot of this node's records for a backup, including tombstones, in the form
+  /// that a store persists.
   ///
-  /// The node does nothing else while it copies them.
+  /// The node cannot do anything else while it copies the records.
   public func records() async -> LoadedTuples { await node.tupleRecords }
 
-  /// The number of tuples that this node knows.
+  /// The number of tuples in this node's copy of the map.
   public var count: Int {
     get async { await node.tupleCount }
   }
 
-  /// Returns the present tuples and all later changes, without a gap.
+  /// Returns the current tuples, followed by all later changes.
   ///
-  /// The sequence begins with the present tuples as `present`, in order of their keys. Then it has `upToDate`
-  /// once, and then changes. A dictionary that is updated from it equals this node's map from `upToDate` on.
+  /// The sequence first yields each current tuple as `present`, sorted by key. It then yields `upToDate`
+  /// once, and then changes. If you apply the elements to a dictionary, the dictionary mirrors this node's
+  /// map from `upToDate` on.
   ///
-  /// At most one entry for each key is queued for a reader: a later change replaces an unread one. So a slow
-  /// reader misses intermediate states but never the last one, and costs memory only for the keys with unread
-  /// changes. A tuple that appears and vanishes unread is reported as vanished.
+  /// A newer change replaces an unread change to the same key. A slow reader therefore skips intermediate
+  /// values but always receives the latest, and needs memory only for keys with unread changes. If a tuple
+  /// appears and disappears before you read it, you receive only its disappearance.
   ///
-  /// Each call returns a new sequence, for one reader. It ends when the node has left or is freed.
+  /// Each call returns a new sequence for one reader. It finishes when the node leaves or is deallocated.
   ///
   /// - Parameters:
   ///   - scope: The keys to watch.
-  ///   - renewals: Whether to report a tuple that was written again with the same value.
+  ///   - renewals: Whether to report writes that leave the value unchanged.
   public func watch(_ scope: TupleScope = .everything, renewals: Bool = false) async -> TupleWatch {
     await node.watchTuples(scope, renewals: renewals)
   }
 
-  /// Changes of tuples from the moment this property is read; as `watch(_:renewals:)` reports them after
-  /// `upToDate`.
+  /// Future changes to tuples, as `watch(_:renewals:)` reports them after `upToDate`.
   ///
-  /// Each read returns a new sequence, for one reader. It has every write that begins after the read.
+  /// Each access returns a new sequence for one reader. It covers every write that starts after the access.
   public var changes: TupleChanges {
     TupleChanges(subscription: node.client.tuples.subscribe(to: .everything, renewals: false, present: nil))
   }
 }
 
-/// The tuples at one moment, and all later changes; see `Tuples.watch(_:renewals:)`.
+/// A snapshot of tuples, followed by all later changes; see `Tuples.watch(_:renewals:)`.
 public struct TupleWatch: AsyncSequence, Sendable {
   /// The element.
   public typealias Element = TupleNews
@@ -140,7 +145,7 @@ public struct TupleWatch: AsyncSequence, Sendable {
   }
 }
 
-/// Changes of tuples from one moment on; see `Tuples.changes`.
+/// A sequence of changes to tuples; see `Tuples.changes`.
 public struct TupleChanges: AsyncSequence, Sendable {
   /// The element.
   public typealias Element = TupleChange

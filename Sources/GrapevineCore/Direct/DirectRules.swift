@@ -1,28 +1,30 @@
 // The limits and timeouts of direct messages.
 
-/// The parameters of direct messages, questions and receipts.
+/// The settings for direct messages, request/reply (questions) and delivery receipts.
 public struct DirectRules: Sendable, Equatable {
-  /// The maximum number of members in conversation at a time; 16 to 65,536. A new one replaces one that has
-  /// been idle for twice `patience`; until then it waits.
+  /// The maximum number of members with which the node exchanges direct messages at a time; 16 to 65,536.
   ///
-  /// Default: 1,024, chosen here: as many as can answer one question at once.
+  /// At the limit, a further member waits until it can replace a member that has been idle for twice
+  /// `patience`. Default: 1,024, as many members as can reply to one request at once.
   public var peers = 1_024
 
-  /// The maximum number of queued or unconfirmed messages; 8 to 65,536.
+  /// The maximum number of queued or unacknowledged direct messages; 8 to 65,536.
   ///
-  /// Default: 256, chosen here: 300 KB of the longest.
+  /// Default: 256, about 300 KB if each message fills a datagram.
   public var outgoing = 256
 
-  /// The timeout of a message, until which it is resent while it is unconfirmed.
+  /// The timeout of a direct message. The node retransmits the message until it is acknowledged or this
+  /// timeout expires.
   ///
-  /// Default: 10 s, chosen here: a failed member is detected by then, with SWIM's and Lifeguard's times
-  /// (arXiv 1707.00788 §V).
+  /// Default: 10 s, enough to detect a failed member with the timeouts of SWIM and Lifeguard (arXiv
+  /// 1707.00788 §V).
   public var patience = Duration.seconds(10)
 
-  /// The maximum number of open questions, and of messages with receipts, of this node and of others; 8 to
-  /// 4,096 of each. One member may use a quarter of them.
+  /// The maximum number of open requests, and of broadcasts that are collecting receipts; 8 to 4,096.
   ///
-  /// Default: 256, chosen here: answers arrive within seconds.
+  /// The limit applies separately to requests and to receipts, and separately to this node and to the other
+  /// members. A single remote member may use a quarter of it. Default: 256, because replies arrive within
+  /// seconds.
   public var openCalls = 256
 
   /// Creates the default rules.

@@ -1,15 +1,15 @@
 // The node's API for direct messages, questions, answers and receipts.
 
-/// The members that a question is for.
+/// The recipients of a request.
 public enum Audience: Sendable, Equatable {
   /// Every other member.
   case all
-  /// Every other member of which a tag has this value.
+  /// Every other member whose tag `key` has this value.
   case tagged(key: String, value: String)
-  /// These members.
+  /// The members with these ids.
   case members([StableID])
 
-  /// Returns the audience of one member.
+  /// Returns an audience that consists of one member.
   public static func member(_ id: StableID) -> Audience { .members([id]) }
 }
 

@@ -1,19 +1,25 @@
 // The limits of network coordinates.
 
-/// The parameters of network coordinates, from which round trips are estimated: Vivaldi (Dabek et al., SIGCOMM 2004).
+/// The settings for network coordinates, which estimate the round-trip time between any two members.
+///
+/// The algorithm is Vivaldi (Dabek et al., SIGCOMM 2004).
 public struct CoordinateRules: Sendable, Equatable {
-  /// The minimum time between two announcements of this node's position.
+  /// The minimum interval between two announcements of this node's coordinates.
   ///
-  /// Default: 10 s, chosen here: every member receives every position, and a member moves little in that time.
+  /// Default: 10 s, because every member receives every announcement, and coordinates change little in that
+  /// time.
   public var interval = Duration.seconds(10)
 
-  /// Bytes of positions that this node sends in a second, over all links and after a first 5 KB; 1 to 1,000,000.
+  /// The bandwidth limit for coordinates, in bytes a second over all links; 1 to 1,000,000.
   ///
-  /// Positions reach all members of a large cluster sooner with more. Members whose region is `auto` have no limit. Default:
-  /// 40, chosen here: an idle member then sends less than 100 bytes a second in a cluster of any size.
+  /// Raise it to spread coordinates faster in a large cluster. The limit applies after the first 5 KB, and
+  /// does not apply to members whose region is `auto`.
+  ///
+  /// Default: 40, so that an idle member sends less than 100 bytes a second in a cluster of any size.
   public var bytesPerSecond = 40
 
-  /// Rules without a noticeable limit: estimates settle within minutes in a cluster of any size.
+  /// Rules with practically no bandwidth limit, so that estimates converge within minutes in a cluster of any
+  /// size.
   public static var fast: CoordinateRules {
     var rules = CoordinateRules()
     rules.bytesPerSecond = 1_000_000

@@ -1,22 +1,22 @@
 // A node's events for its application, besides messages.
 
-/// Why a neighbour was lost.
+/// Why the link to a neighbour was closed.
 public enum LinkLoss: UInt8, Sendable {
-  /// Nothing was received from it for the configured time.
+  /// The neighbour sent nothing before the timeout.
   case timedOut
-  /// It closed the link: it left, or chose other neighbours.
+  /// The neighbour closed the link, because it left or chose other neighbours.
   case closedByPeer
   /// This node chose other neighbours.
   case closedHere
-  /// It restarted, or opened the link anew.
+  /// The neighbour restarted, or reopened the link.
   case replaced
 }
 
-/// An event.
+/// A change that your program may need to act on, such as a failed member or lost messages.
 ///
 /// ## Topics
 ///
-/// ### What events name
+/// ### Event details
 ///
 /// - ``Lifecycle``
 /// - ``LinkLoss``
@@ -28,33 +28,40 @@ public enum Event: Equatable, Sendable {
   case neighbourUp(MemberID, Endpoint)
   /// A neighbour was lost.
   case neighbourDown(MemberID, Endpoint, LinkLoss)
-  /// No contact answered in the configured time; the node is disconnected.
+  /// No seed answered within `Configuration.joinTimeout`, so the node is disconnected.
   case joinFailed
-  /// A contact uses another version of the protocol.
+  /// A seed uses a different protocol version.
   case versionMismatch(Endpoint)
-  /// Messages of `origin` from `first` to `last`, `missing` of them, passed the repair horizon undelivered.
+  /// Messages from `origin` were lost, and can no longer be fetched. Their count is `missing`, and their
+  /// sequence numbers lie between `first` and `last`.
   case gap(origin: MemberID, first: UInt64, last: UInt64, missing: UInt64)
-  /// Message `sequence` of `origin` was delivered without message `missingSequence` of `missing`, which belongs
-  /// before it.
+  /// An ordered message was delivered out of order.
   ///
-  /// Causes:
-  /// - Its wait had ended, see `OrderRules.patience`, or the hold-back buffer was full.
-  /// - It is causal, and the missing message was lost: messages that came before that one may still arrive.
-  /// - All neighbours had discarded the missing message before this node joined, and other history is still on its way.
-  /// - Both are the same message, a large one: its content did not arrive in time, or never will. Later
-  ///   messages are delivered.
+  /// Message `sequence` from `origin` was delivered, although message `missingSequence` from `missing` should
+  /// have preceded it. The possible causes are:
   ///
-  /// A missing message that arrives after this is delivered late. One of a topic without a subscription here
-  /// is never delivered; then messages that belong before it may arrive late.
+  /// - The message timed out (see `OrderRules.patience`), or the hold-back buffer was full.
+  /// - The message is causal, and the missing message was lost. Messages that preceded the lost message may
+  ///   still arrive.
+  /// - All neighbours had discarded the missing message before this node joined, and other history is still
+  ///   arriving.
+  /// - The event names the same large message twice: its content did not arrive in time, or never will. Later
+  ///   messages are delivered without it.
   ///
-  /// Each origin with missing messages has one event, for its newest missing message. Where all earlier
-  /// messages of `origin` belong before this one, the event names the first missing one. Discarded messages
-  /// of an origin are reported once, by the last of them. After eight origins, an event that names the
-  /// message itself stands for all others.
+  /// If the missing message arrives after this event, it is delivered late. A missing message in a topic that
+  /// this node does not subscribe to is never delivered, but its predecessors may arrive late.
+  ///
+  /// The node reports one event for each sender with missing messages, naming that sender's newest missing
+  /// message. If the delivered message depends on all earlier messages from `origin`, the event names the
+  /// first missing message instead. A sender's discarded messages are reported once, by naming the last of
+  /// them. After eight senders, one event that names the delivered message itself stands for the remaining
+  /// senders.
   case orderGap(origin: MemberID, sequence: UInt64, missing: MemberID, missingSequence: UInt64)
   /// A member changed; `Node.member` returns its details.
   case member(MemberChange, StableID, MemberID, Endpoint)
-  /// Another living member, at this address, has the node's name. A joining node is disconnected. A node that
-  /// has joined is disconnected if the other member's run is the greater.
+  /// Another living member, at this address, uses this node's name.
+  ///
+  /// A node that is still joining disconnects. A node that has already joined disconnects if the other
+  /// member's `MemberID` is greater than its own.
   case nameConflict(Endpoint)
 }

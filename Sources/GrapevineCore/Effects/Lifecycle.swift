@@ -2,16 +2,16 @@
 
 /// The lifecycle state of a node.
 public enum Lifecycle: UInt8, Sendable, CaseIterable {
-  /// Created; it has not joined yet.
+  /// The node was created, but has not joined yet.
   case initialized
-  /// Looking for a contact that accepts it.
+  /// The node is looking for a seed that accepts it.
   case joining
-  /// A member.
+  /// The node is a member of a cluster.
   case connected
-  /// Sending neighbours the messages that they lack, before it disconnects.
+  /// The node is shutting down gracefully, and sends its neighbours the messages that they are missing.
   case leaving
-  /// No longer a member; it may join again.
+  /// The node is no longer a member, but may join again.
   case disconnected
-  /// Its resources are freed.
+  /// The node's resources have been freed.
   case destroyed
 }

@@ -1,32 +1,34 @@
 // The limits of what a node sends.
 
-/// Bytes that a node may send in each second.
+/// The bandwidth limits for a node's outgoing traffic.
 ///
-/// Whole IP packets count: each datagram with `headers` bytes in addition. Bytes over the limit wait, so that senders
-/// get `wouldBlock`.
+/// The limits count whole IP packets: each datagram plus `headers` bytes. Traffic above a limit is delayed,
+/// which applies back pressure (`wouldBlock`) to senders.
 public struct SendingRules: Sendable, Equatable {
-  /// Bytes a second for the node as a whole; nil for no limit.
+  /// The limit for the whole node, in bytes a second; nil for no limit.
   ///
-  /// Handshakes, and the questions and answers by which members find the dead, never wait; others wait for them.
+  /// Handshakes and failure detection are never delayed. Other traffic waits to make up for them.
   public var rate: Int?
 
-  /// Bytes a second for the link to each neighbour; nil for no limit.
+  /// The limit for the link to each neighbour, in bytes a second; nil for no limit.
   ///
-  /// Handshakes, questions whether members live, and direct messages are not part of a link.
+  /// Handshakes, failure detection and direct messages do not count towards this limit.
   public var linkRate: Int?
 
-  /// Bytes of IP and UDP headers that are counted for a datagram: 40 and 8 (RFC 8200 §3, RFC 768). IPv4 needs 20 fewer.
+  /// The bytes counted for the headers of each datagram: 40 for IP and 8 for UDP (RFC 8200 §3, RFC 768). IPv4
+  /// headers are actually 20 bytes shorter.
   public static let headers = 48
 
-  /// The rates that are allowed. Chosen here: with less, links could not show within a second that they live.
+  /// The allowed rates, in bytes a second. At a lower rate, links could not prove within a second that they
+  /// are alive.
   public static let allowed = 16_000...1_000_000_000_000
 
   /// Creates rules without limits.
   public init() {}
 
-  /// Checks both rates.
+  /// Checks that both rates are within the allowed range.
   ///
-  /// - Throws: `ConfigurationError` naming the one that is out of its limits.
+  /// - Throws: `ConfigurationError`, which names the invalid rate.
   public func validate() throws(ConfigurationError) {
     for case (let name, let value?) in [("rate", rate), ("linkRate", linkRate)]
     where !Self.allowed.contains(value) {

@@ -1,8 +1,9 @@
 // A member, as applications see it.
 
-/// The identity of a member across all its runs: a hash of its name, or of its address when it has none.
+/// The id of a member, which stays the same across restarts.
 ///
-/// A `MemberID` is new with every run of a node; this stays.
+/// It is a hash of the member's name, or of its address if it has no name. In contrast, a `MemberID` changes
+/// with every restart.
 public struct StableID: Hashable, Comparable, Sendable, BitwiseCopyable, CustomStringConvertible {
   /// The 64 bits; never 0.
   public let value: UInt64
@@ -31,7 +32,7 @@ public struct StableID: Hashable, Comparable, Sendable, BitwiseCopyable, CustomS
     self.init(hash.finish())
   }
 
-  /// An order without meaning, the same everywhere.
+  /// Compares ids in an arbitrary order that is the same on every member.
   public static func < (left: StableID, right: StableID) -> Bool { left.value < right.value }
 
   /// Sixteen hexadecimal digits.
@@ -40,80 +41,81 @@ public struct StableID: Hashable, Comparable, Sendable, BitwiseCopyable, CustomS
 
 /// A node's view of a member's state.
 public enum MemberStatus: UInt8, Sendable, CaseIterable {
-  /// It answers.
+  /// The member is responding.
   case alive = 1
-  /// It did not answer somebody's probe, and has time to refute the suspicion.
+  /// The member missed a probe. It is declared failed unless it refutes the suspicion in time.
   case suspect = 2
-  /// It stopped answering without announcing a leave. It is remembered, and probed now and then in case it
-  /// returns.
+  /// The member stopped responding without leaving. The node remembers it, and probes it occasionally in case
+  /// it returns.
   case failed = 3
-  /// It announced that it leaves.
+  /// The member left gracefully.
   case left = 4
 }
 
-/// A change of a member.
+/// The kind of a membership change.
 public enum MemberChange: UInt8, Sendable, CaseIterable {
-  /// It is new, or it is a new run of a member that was known.
+  /// A new member joined, or a known member restarted.
   case joined = 1
-  /// It did not answer somebody's probe.
+  /// The member missed a probe.
   case suspected
-  /// It is not suspected any more.
+  /// The member is no longer suspected.
   case recovered
-  /// It was declared failed.
+  /// The member was declared failed.
   case failed
-  /// It announced that it leaves.
+  /// The member left gracefully.
   case left
-  /// Its tags or its address changed.
+  /// The member's tags or address changed.
   case updated
-  /// It was declared failed, but is alive: a partition has healed.
+  /// A member that was declared failed is reachable again, because a partition has healed.
   case merged
 }
 
-/// A member, as this node knows it.
+/// A member of the cluster, as this node sees it.
 public struct Member: Sendable, Equatable {
-  /// Its identity across all its runs.
+  /// The member's id, which stays the same across restarts.
   public var id: StableID
-  /// Its present run: the sender of its messages.
+  /// The member's current process instance. It appears as the `sender` of the member's broadcasts.
   public var run: MemberID
-  /// Its name; nil when it has none and its address stands for it.
+  /// The member's name; nil if the member is identified by its address.
   public var name: String?
-  /// Its address.
+  /// The member's address.
   public var endpoint: Endpoint
-  /// How often it has announced itself: it raises this with every change of its own and every refutation.
+  /// SWIM's incarnation number. The member increments it whenever it announces a change or refutes a
+  /// suspicion.
   public var incarnation: UInt32
-  /// The version of the protocol that it uses.
+  /// The protocol version that the member uses.
   public var protocolVersion: UInt8
-  /// Its tags, as it announced them.
+  /// The tags (metadata) that the member has announced.
   public var tags: [String: String]
-  /// Its status, as this node sees it.
+  /// The member's status, as this node sees it.
   public var status: MemberStatus
-  /// Since when it has this status, on the clock of this node's driver.
+  /// When the member entered this status, on the clock of this node's driver.
   public var since: Instant
 
-  /// The longest name, in bytes of UTF-8. Chosen here: longer than a DNS label, RFC 1035 §2.3.4.
+  /// The maximum length of a name, in bytes of UTF-8. Any DNS label fits (RFC 1035 §2.3.4).
   public static let nameLimit = 64
-  /// The greatest size of all tags together, in bytes: of every key and value, and two for each pair. Chosen
-  /// here: a record with it fits into the smallest datagram.
+  /// The maximum total size of a member's tags, in bytes. Each tag counts as its key, its value and two more
+  /// bytes. This limit lets a member's record fit into the smallest datagram.
   public static let tagLimit = 256
 }
 
-/// The number of members in each status; this node is among the living.
+/// The number of members in each status, including this node.
 public struct MemberCounts: Sendable, Equatable {
-  /// Members that answer.
+  /// Members that are responding.
   public var alive = 0
-  /// Members that did not answer somebody's probe.
+  /// Members that missed a probe.
   public var suspect = 0
   /// Members that were declared failed and are remembered.
   public var failed = 0
-  /// Members that announced their leave and are remembered.
+  /// Members that left gracefully and are remembered.
   public var left = 0
 
   /// Creates counts at zero.
   public init() {}
 }
 
-/// Tags or a name that no member may have.
+/// An error for an invalid member name or invalid tags.
 public struct MemberDataError: Error, Equatable, CustomStringConvertible {
-  /// The value found, and the values allowed.
+  /// The invalid value and what is allowed.
   public let description: String
 }

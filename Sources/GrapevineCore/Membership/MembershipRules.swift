@@ -1,79 +1,89 @@
 // The limits and timeouts of membership.
 
-/// The parameters of SWIM (Das, Gupta, Motivala, DSN 2002), of Lifeguard (Dadgar, Phillips, Currey, arXiv
-/// 1707.00788) and of Grapevine's additions.
+/// The settings for membership and failure detection.
+///
+/// Grapevine uses SWIM (Das, Gupta, Motivala, DSN 2002) with Lifeguard (Dadgar, Phillips, Currey, arXiv
+/// 1707.00788) and some additions of its own.
 public struct MembershipRules: Sendable, Equatable {
-  /// The node's name, up to `Member.nameLimit` bytes; empty for none, so that its address identifies it. It
-  /// must be unique among living members.
+  /// The member's name, up to `Member.nameLimit` bytes. It must be unique among living members.
   ///
-  /// Default: none, chosen here: an address is a name that needs no choice.
+  /// Default: empty, so the member is identified by its address.
   public var name = ""
 
-  /// Tags of this node, which all members see; up to `Member.tagLimit` bytes. `Node.setTags` changes them later.
+  /// The member's tags: metadata that all members can read, up to `Member.tagLimit` bytes in total.
   ///
-  /// Default: none, chosen here.
+  /// To change the tags of a running node, call `setTags`. Default: no tags.
   public var tags: [String: String] = [:]
 
-  /// The maximum number of members remembered, including those that failed or left; 4 to 2^20.
+  /// The maximum size of the member list, including members that have failed or left; 4 to 2^20.
   ///
-  /// When the table is full, the member that failed or left longest ago is evicted. When all are alive, the
-  /// newcomer is not listed, and `Counters.membersRefused` counts it. Default: 16,384, chosen here: ten
-  /// thousand members and those that they replaced. Memory is allocated as members join: about 170 bytes for
-  /// each, and 320 more with a name or tags.
+  /// When the list is full, the node evicts the member that failed or left longest ago. If all listed members
+  /// are alive, a new member is not listed, and `Counters.membersRefused` increases.
+  ///
+  /// Default: 16,384, enough for ten thousand members and their predecessors. Memory is allocated as members
+  /// join: about 170 bytes each, and 320 more for a member with a name or tags.
   public var capacity = 16_384
 
-  /// SWIM's protocol period T': one member is probed in each.
+  /// The interval at which the node probes one member (SWIM's protocol period T').
   ///
-  /// Default: 1 s, as memberlist (Lifeguard, arXiv 1707.00788 §V).
+  /// Default: 1 s, as in memberlist (Lifeguard, arXiv 1707.00788 §V).
   public var probeInterval = Duration.seconds(1)
 
-  /// The timeout of a direct probe, after which indirect probes are requested. Once enough round trips are
-  /// measured, the timeout is derived from them. At most half of `probeInterval`.
+  /// How long the node waits for the reply to a direct probe before it requests indirect probes; at most half
+  /// of `probeInterval`.
   ///
-  /// Default: 500 ms, as memberlist (Lifeguard, arXiv 1707.00788 §V).
+  /// Once the node has measured enough round trips, it derives the timeout from them. Default: 500 ms, as in
+  /// memberlist (Lifeguard, arXiv 1707.00788 §V).
   public var probeTimeout = Duration.milliseconds(500)
 
-  /// SWIM's k: the number of members asked to probe one that did not answer; 0 to 8.
+  /// How many members the node asks to probe an unresponsive member (SWIM's k); 0 to 8.
   ///
-  /// Default: 3, as memberlist (Lifeguard, arXiv 1707.00788 §V).
+  /// Default: 3, as in memberlist (Lifeguard, arXiv 1707.00788 §V).
   public var indirectProbes = 3
 
-  /// SWIM's λ: each member sends an update λ times log10(n+1), which is rounded up; 1 to 16. Up to half of
-  /// these transmissions use its links. The others are piggybacked on probes and their replies.
+  /// The multiplier for how often a membership update is retransmitted (SWIM's λ); 1 to 16.
   ///
-  /// Default: 4, as memberlist (Lifeguard, arXiv 1707.00788 §V).
+  /// In a cluster of n members, each member sends an update λ × ceil(log10(n+1)) times. Up to half of these
+  /// transmissions use the links to its neighbours. The rest are piggybacked on probes and their replies.
+  ///
+  /// Default: 4, as in memberlist (Lifeguard, arXiv 1707.00788 §V).
   public var retransmitFactor = 4
 
-  /// The minimum suspicion timeout, in periods; 1 to 100. It is multiplied by max(1, log10(n)) unless the suspicion is
-  /// fully confirmed, and links carry the news.
+  /// The minimum time until a suspected member is declared failed, as a multiple of `probeInterval`; 1 to
+  /// 100.
   ///
-  /// Default: 4, as memberlist (Lifeguard, arXiv 1707.00788 §V).
+  /// In a cluster of n members, the time is multiplied by max(1, log10(n)), unless the suspicion is fully
+  /// confirmed and is spread over the links between neighbours.
+  ///
+  /// Default: 4, as in memberlist (Lifeguard, arXiv 1707.00788 §V).
   public var suspicionFactor = 4
 
-  /// Lifeguard: the timeout of an unconfirmed suspicion, as a multiple of the minimum; 1 to 100.
+  /// The timeout of a suspicion that no other member confirms, as a multiple of the minimum timeout; 1 to
+  /// 100.
   ///
-  /// Default: 6, as memberlist (Lifeguard, arXiv 1707.00788 §V).
+  /// Default: 6, as in memberlist (Lifeguard, arXiv 1707.00788 §V).
   public var suspicionMaximum = 6
 
-  /// Time between attempts to reach members that failed.
+  /// The interval between attempts to reconnect to failed members.
   ///
-  /// Default: 10 s, chosen here: a third of Serf's, so that halves of a cluster meet within seconds.
+  /// Default: 10 s, a third of Serf's interval, so that the two sides of a healed partition merge within
+  /// seconds.
   public var reconnectInterval = Duration.seconds(10)
 
-  /// How long members that failed or left are remembered.
+  /// How long the node remembers members that have failed or left.
   ///
-  /// Default: three days, as Serf keeps failed members for one, and weekends are longer; chosen here.
+  /// Default: three days. Serf remembers failed members for one day, which does not cover a weekend.
   public var memory = Duration.seconds(259_200)
 
-  /// Time between comparisons of the whole table with a neighbour's.
+  /// The interval at which the node compares its whole member list with a neighbour's (anti-entropy).
   ///
-  /// Default: 10 s, chosen here: a third of memberlist's, since equal tables cost one number.
+  /// Default: 10 s, a third of memberlist's interval, because comparing equal lists costs only one number.
   public var syncInterval = Duration.seconds(10)
 
-  /// The public key for the node's statements about itself, `SignedFact.keyLength` bytes; empty in clusters without
-  /// signatures. All members of a cluster sign, or none does.
+  /// The public key that verifies this member's updates about itself; `SignedFact.keyLength` bytes.
   ///
-  /// Drivers set it from their `FactAuthority`. Default: none, chosen here: keys have to be made first.
+  /// You do not normally set it: the node's driver copies it from its `FactAuthority`. Either all members of
+  /// a cluster sign their updates, or none does. Default: empty, for a cluster without signatures.
   public var identityKey: [UInt8] = []
 
   /// Whether members sign their statements about themselves.
@@ -84,6 +94,6 @@ public struct MembershipRules: Sendable, Equatable {
   /// Default: no, chosen here: members that probe in step share the network badly.
   package var startsInStep = false
 
-  /// Creates the default parameters.
+  /// Creates the default rules.
   public init() {}
 }

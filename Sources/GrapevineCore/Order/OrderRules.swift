@@ -1,34 +1,45 @@
 // The order that a sender can choose for its messages, and the limits of the hold-back buffer.
 
-/// The order in which members deliver messages.
+/// The ordering guarantee of a broadcast.
 public enum MessageOrder: UInt8, Sendable, CaseIterable, BitwiseCopyable {
-  /// No order: each message is delivered as soon as it is received.
+  /// No ordering: each message is delivered as soon as it arrives.
   case unordered = 0
-  /// The ordered messages that one member sends in one topic are delivered in the order in which it sent them.
+  /// Per-sender order: the ordered messages that one member sends to one topic are delivered in the order in
+  /// which it sent them.
   case fifo = 1
-  /// As `fifo`, and a message is delivered after every causal message, of any topic, that its sender had sent or
-  /// delivered before it sent this one (Lamport, CACM 21(7), 1978: "happened before").
+  /// Causal order: like `fifo`, but a message also waits for every causal message, in any topic, that its
+  /// sender had already sent or delivered.
+  ///
+  /// For example, a reply is delivered after the message that it replies to. This is the "happened before"
+  /// relation (Lamport, CACM 21(7), 1978).
   case causal = 2
 }
 
-/// The parameters of order and topics.
+/// The limits for ordered delivery and for topic subscriptions.
+///
+/// An ordered message that arrives before the messages that it depends on waits in a hold-back buffer.
 public struct OrderRules: Sendable, Equatable {
-  /// The maximum number of messages held back for their dependencies; 1 to 2^20.
+  /// The maximum number of messages in the hold-back buffer; 1 to 2^20.
   ///
-  /// Once a program has set it, one more message has the oldest held message of the origin with the most delivered, with an
-  /// `Event.orderGap`. So every origin is guaranteed an equal share. Otherwise the buffer first grows to eight times
-  /// `Configuration.sequenceWindow`, as far as `Configuration.memoryBudget` allows, and then makes senders wait for a fifth of
-  /// `Configuration.stallLimit`; with `Configuration.keptBytes`, for as long as a neighbour offers the missing messages.
+  /// If you set this property, the limit is strict. When the buffer overflows, the node picks the sender with
+  /// the most held messages, delivers that sender's oldest message out of order, and reports an
+  /// `Event.orderGap`. Every sender is therefore guaranteed an equal share.
   ///
-  /// Default: 1,024, chosen here: a second's messages of an origin that sends 1,000 a second, which is time for several
-  /// repairs.
+  /// If you do not set it, a full buffer first grows to eight times `Configuration.sequenceWindow`, as far as
+  /// `Configuration.memoryBudget` allows. It then applies back pressure for a fifth of
+  /// `Configuration.stallLimit`. With `Configuration.keptBytes`, the back pressure lasts as long as a
+  /// neighbour offers the missing messages.
+  ///
+  /// Default: 1,024, one second of traffic from a sender of 1,000 messages a second, which is enough time for
+  /// several repairs.
   public var holdBackMessages = 1_024 { didSet { isMessageLimitSet = true } }
 
-  /// The maximum bytes of held-back messages; 4 KiB to 1 GiB.
+  /// The maximum size of the hold-back buffer, in bytes; 4 KiB to 1 GiB.
   ///
-  /// Unless a program has set it, the buffer grows in the same way, to four times `Configuration.logBytes`.
+  /// Unless you set this property, a full buffer grows to four times `Configuration.logBytes`, as described
+  /// for `holdBackMessages`.
   ///
-  /// Default: 1 MiB, chosen here: 1,024 messages of the longest.
+  /// Default: 1 MiB, enough for 1,024 messages that each fill a datagram.
   public var holdBackBytes = 1 << 20 { didSet { isByteLimitSet = true } }
 
   /// Whether the program has set these limits.
@@ -36,18 +47,21 @@ public struct OrderRules: Sendable, Equatable {
   private(set) var isByteLimitSet: Bool = false
   private(set) var isPatienceSet: Bool = false
 
-  /// The timeout for a message that is held back for its dependencies.
+  /// How long an ordered message waits for the messages that it depends on, before it is delivered without
+  /// them.
   ///
-  /// With `Configuration.keptBytes`, it applies only once a program has set it. Until then, a message waits until repair has
-  /// fetched its dependencies or given them up. Dependencies from before this node joined that no neighbour is known to have
-  /// are waited for until five seconds after joining at most.
+  /// With `Configuration.keptBytes`, this timeout applies only if you set it. Otherwise a message waits until
+  /// its dependencies arrive or are reported as lost.
   ///
-  /// Default: 30 s, chosen here: six times `Configuration.gapPatience`.
+  /// If a dependency was sent before this node joined, and no neighbour is known to retain it, the wait ends
+  /// at most five seconds after joining.
+  ///
+  /// Default: 30 s, six times `Configuration.gapPatience`.
   public var patience = Duration.seconds(30) { didSet { isPatienceSet = true } }
 
   /// The maximum number of subscribed topics; 1 to 65,536.
   ///
-  /// Default: 1,024, chosen here.
+  /// Default: 1,024.
   public var topics = 1_024
 
   /// Creates the default rules.
@@ -74,10 +88,10 @@ extension OrderRules {
 }
 
 extension Configuration {
-  /// Returns the maximum payload length in bytes of a message with an order, or with a topic of `topicLength`
-  /// bytes.
+  /// Returns the maximum payload size, in bytes, of an ordered message or a message with a topic of
+  /// `topicLength` bytes that fits into one datagram.
   ///
-  /// Dependencies never reduce it: those that do not fit are sent ahead.
+  /// Dependencies never reduce this size, because dependencies that do not fit are sent ahead of the message.
   public func orderedPayloadLimit(topicLength: Int) -> Int {
     payloadLimit - OrderedMessage.headLimit - topicLength
   }

@@ -1,9 +1,10 @@
 // The identity of a node, and of its streams of messages.
 
-/// The identity of one run of a node: 64 random bits drawn by the driver at its start; never 0.
+/// The id of a process instance: one node, from its start to its exit.
 ///
-/// A restarted node draws a new one, so that its sequence numbers start afresh without being mistaken for old
-/// ones.
+/// The id consists of 64 random bits, and is never 0. A restarted node receives a new id, so its sequence
+/// numbers can start again without being mistaken for old sequence numbers. `StableID` identifies a member
+/// across restarts.
 public struct MemberID: Hashable, Comparable, Sendable, BitwiseCopyable, CustomStringConvertible {
   /// The 64 bits.
   public let value: UInt64
@@ -13,7 +14,7 @@ public struct MemberID: Hashable, Comparable, Sendable, BitwiseCopyable, CustomS
     self.value = value == 0 ? 1 : value
   }
 
-  /// An order without meaning, the same everywhere.
+  /// Compares ids in an arbitrary order that is the same on every member.
   public static func < (left: MemberID, right: MemberID) -> Bool { left.value < right.value }
 
   /// Sixteen hexadecimal digits.
@@ -25,9 +26,11 @@ public struct MemberID: Hashable, Comparable, Sendable, BitwiseCopyable, CustomS
 
 /// The delivery guarantee of a message.
 public enum DeliveryLevel: UInt8, Sendable, CaseIterable, BitwiseCopyable {
-  /// Every member that is connected to the origin by some path for long enough delivers it exactly once, in
-  /// no particular order, while the message is within the repair horizon; a gap beyond it is an event.
+  /// Every member that stays connected to the sender for long enough, directly or through other members,
+  /// delivers the message exactly once. If a member misses the message and no neighbour retains it any more,
+  /// the member reports a gap. This level alone implies no order.
   case reliable = 0
-  /// At most once, no order: pushed eagerly, never repaired.
+  /// The message is delivered at most once, in no particular order. It is pushed immediately and never
+  /// retransmitted.
   case bestEffort = 1
 }

@@ -1,38 +1,44 @@
 // The limits and times of large messages.
 
-/// The parameters of transfers: messages that are too long for the log, which travel as fragments.
+/// The settings for transfers: messages that are too large for the message log and are sent in fragments.
 public struct TransferRules: Sendable, Equatable {
-  /// The longest message, direct ones included, in bytes; 64 KiB to 1 GiB. Members refuse longer ones, so all should
-  /// have the same.
+  /// The maximum size of a message, including a direct message, in bytes; 64 KiB to 1 GiB.
   ///
-  /// Default: 64 MiB, chosen here: larger things are files, and better announced than sent.
+  /// Use the same value on all members, because a member refuses messages above its own limit. Default:
+  /// 64 MiB. For larger files, it is better to broadcast their location.
   public var limit = 64 << 20
 
-  /// Bytes of messages held at most, own ones, those under way and those kept for late neighbours; no less than `limit`.
+  /// The memory limit for transfers, in bytes; at least `limit`.
   ///
-  /// When they are used up, messages that no neighbour still fetches are forgotten, oldest first. When that is not
-  /// enough, an own message is refused with `wouldBlock`, and one of another member waits until there is room, counted in
-  /// `Counters.transfersRefused`. One origin uses at most half of them, or one message of `limit`. Memory becomes
-  /// resident as fragments arrive. Long direct messages may use as much again in each direction.
+  /// It covers this node's own messages, incoming messages, and messages retained for neighbours that are
+  /// behind. One sender may use half of this memory, or one message of `limit` bytes. Memory becomes resident
+  /// as fragments arrive. Large direct messages may use the same amount again in each direction.
   ///
-  /// Default: 256 MiB, chosen here: four of the longest messages.
+  /// At the limit, the node first discards messages that no neighbour is fetching, oldest first. If that is
+  /// not enough, it refuses its own new messages with `wouldBlock`. Messages from other members wait for free
+  /// memory, and are counted in `Counters.transfersRefused`.
+  ///
+  /// Default: 256 MiB, enough for four messages of the maximum size.
   public var memory = 256 << 20
 
-  /// Time for which a message is kept after it was complete, for neighbours that were late; one of up to 16 KiB is kept
-  /// four times as long. Within `Configuration.keptBytes` it is kept for longer.
+  /// How long the node retains a completed transfer for neighbours that are behind.
   ///
-  /// Default: 30 s, chosen here: longer than links need to notice a failure and to be replaced.
+  /// Messages of up to 16 KiB are retained four times as long. `Configuration.keptBytes` extends the
+  /// retention further. Default: 30 s, longer than it takes to detect and replace a failed link.
   public var linger = Duration.seconds(30)
 
-  /// Time without any new fragment after which a message is dropped and reported as failed. It starts again with
-  /// each fragment of a message that this one may be queued behind. A neighbour that makes no progress for so long is no longer
-  /// waited for. With `Configuration.keptBytes`, a message fails after four times as long, or sooner when its sender's run has ended.
-  /// That time then applies to short messages too.
+  /// How long a transfer may stall before the node drops it and reports it as failed.
   ///
-  /// Default: 30 s, chosen here: as long as neighbours without that budget keep a message.
+  /// The timer restarts with each new fragment of the message, or of a message that it may be queued behind.
+  /// The node also stops waiting for a neighbour that makes no progress for this long.
+  ///
+  /// With `Configuration.keptBytes`, a message fails after four times this timeout, or sooner if the process
+  /// that sent it has exited. That longer timeout then applies to small messages too.
+  ///
+  /// Default: 30 s, as long as neighbours without `keptBytes` retain a message.
   public var patience = Duration.seconds(30)
 
-  /// Creates the default parameters.
+  /// Creates the default rules.
   public init() {}
 }
 

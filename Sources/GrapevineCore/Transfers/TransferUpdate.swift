@@ -1,10 +1,10 @@
 // A node's news of large messages under way, for its application.
 
-/// The name of a large message: its origin, and its number among the origin's reliable messages.
+/// The id of a large message: its sender and its sequence number among that sender's reliable messages.
 public struct TransferID: Hashable, Sendable {
-  /// The member that broadcast it.
+  /// The process instance that broadcast the message.
   public var origin: MemberID
-  /// Its number, which the delivered message has too.
+  /// The sequence number, which matches that of the delivered message.
   public var sequence: UInt64
 
   /// Creates an id.
@@ -14,30 +14,31 @@ public struct TransferID: Hashable, Sendable {
   }
 }
 
-/// Why a large message did not become complete.
+/// Why a large message could not be received.
 public enum TransferFailure: UInt8, Sendable {
-  /// The neighbours no longer have it, or none brought any of it for `TransferRules.patience`.
+  /// No neighbour retains the message any more, or no fragment arrived within `TransferRules.patience`.
   case unavailable
-  /// Its bytes were damaged, and damaged again when they were fetched once more.
+  /// The message arrived corrupted, and was corrupted again when it was fetched a second time.
   case damaged
-  /// There was no memory for it for `TransferRules.patience`.
+  /// No memory became available for the message within `TransferRules.patience`.
   case noMemory
 }
 
 /// A change in the state of a large message.
 public enum TransferUpdate: Equatable, Sendable {
-  /// `held` of its `total` bytes are here; for a message of this node, all neighbours have as many. Reported in steps of
-  /// about one in a hundred.
+  /// This node has received `held` of `total` bytes. For an outgoing message, every neighbour has received
+  /// `held` bytes. Progress is reported in steps of about 1 %.
   case progress(TransferID, held: Int, total: Int)
-  /// It is here as a whole, and delivered as soon as the application has room. For a message of this node: every
-  /// present neighbour has all of it, but those that `Configuration.slowMemberLimit` has left behind.
+  /// This node has received the whole message, and delivers it as soon as your program has capacity. For an
+  /// outgoing message, every current neighbour has received it, except for slow consumers that exceeded
+  /// `Configuration.slowMemberLimit`.
   case completed(TransferID, bytes: Int)
-  /// It was cancelled, by its sender or here.
+  /// The message was cancelled, by its sender or by this node.
   case cancelled(TransferID)
-  /// It has failed.
+  /// The transfer failed.
   case failed(TransferID, TransferFailure)
 
-  /// Which message it is about.
+  /// The id of the message.
   public var id: TransferID {
     switch self {
     case .progress(let id, _, _), .completed(let id, _), .cancelled(let id), .failed(let id, _): id

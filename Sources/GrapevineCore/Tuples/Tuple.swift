@@ -1,18 +1,19 @@
 // Tuples, as applications, stores and tools see them.
 
-/// How long a tuple lives.
+/// How long a tuple exists: permanently, until its TTL expires, or while its writer is a member.
 public enum TupleLifetime: Hashable, Sendable, BitwiseCopyable {
-  /// Until it is removed or overwritten.
+  /// The tuple exists until it is removed or overwritten.
   case permanent
-  /// For this time after it was written, 1 ms to 10 years; its writer may write it again before.
+  /// The tuple expires after this TTL, from 1 ms to 10 years. Write it again to extend its life.
   case expires(after: Duration)
-  /// As `expires`, and its writer's node renews it in time, for as long as that node runs.
+  /// Like `expires`, but the writer's node renews the tuple automatically for as long as that node runs.
   case renewed(every: Duration)
-  /// While its writer is a member: when that leaves, fails or restarts, the tuple vanishes.
+  /// The tuple disappears when its writer leaves, fails or restarts. Use it for service discovery and
+  /// presence.
   case ephemeral
 }
 
-/// A tuple: a key, its present value, and its version.
+/// A key-value pair in the replicated map, with its version.
 public struct Tuple: Sendable, Equatable {
   /// The key, up to 255 bytes.
   public var key: [UInt8]
@@ -20,9 +21,9 @@ public struct Tuple: Sendable, Equatable {
   public var value: [UInt8]
   /// The version of the write.
   public var version: TupleVersion
-  /// When it expires, in milliseconds since 1970 (UTC); nil when it does not.
+  /// When the tuple expires, in milliseconds since 1970 (UTC); nil if it has no TTL.
   public var expiresAt: UInt64?
-  /// Whether it is bound to its writer's membership.
+  /// Whether the tuple disappears when its writer leaves, fails or restarts.
   public var isEphemeral: Bool
 
   /// Creates a tuple.
@@ -37,9 +38,9 @@ public struct Tuple: Sendable, Equatable {
   }
 }
 
-/// A store's record of one key: its tuple, or the tombstone of its removal.
+/// A store's record for one key: either a tuple, or a tombstone that marks the tuple's removal.
 public struct StoredTuple: Sendable, Equatable {
-  /// The tuple; without a value when it was removed.
+  /// The tuple. Its value is empty in a tombstone.
   public var tuple: Tuple
   /// Whether this is the tombstone of a removal.
   public var isTombstone: Bool
@@ -54,30 +55,31 @@ public struct StoredTuple: Sendable, Equatable {
   }
 }
 
-/// The condition of a write, checked against the tuples that this node knows.
+/// A condition for a write, checked against this node's copy of the map.
 ///
-/// Another member may write the same key at the same time. Both writes succeed, each checked against its own
-/// map, and the greater version wins in the end. It is not consensus.
+/// It is not a cluster-wide compare-and-swap. If two members write the same key concurrently, each checks its
+/// own copy and both writes succeed. The higher version eventually wins.
 public enum TupleCondition: Hashable, Sendable {
-  /// The key has no value.
+  /// Write only if the key does not exist.
   case ifAbsent
-  /// The key's present value is of this version.
+  /// Write only if the key's current value has this version.
   case ifVersion(TupleVersion)
 }
 
-/// A change of a tuple.
+/// The kind of change to a tuple.
 public enum TupleChangeKind: UInt8, Sendable, CaseIterable, BitwiseCopyable {
-  /// It was created, or its value changed.
+  /// The tuple was created, or its value changed.
   case published = 1
-  /// The same value was written again: its version changed, and perhaps its lifetime.
+  /// The same value was written again. The version changed, and the lifetime may have changed.
   case renewed
-  /// It was removed.
+  /// The tuple was removed.
   case removed
-  /// Its lifetime ended.
+  /// The tuple's TTL expired.
   case expired
-  /// Its writer is no longer a member. The tuple returns with `published` when the writer does.
+  /// The writer of an ephemeral tuple is no longer a member. If the writer comes back, the tuple reappears as
+  /// `published`.
   case departed
-  /// Its tombstone was dropped. Only stores are notified.
+  /// The tuple's tombstone was discarded. Only stores see this change.
   case forgotten
 }
 
@@ -87,15 +89,16 @@ public enum TupleError: Error, Equatable, Sendable {
   case keyTooLong(limit: Int)
   /// The value is longer than `limit` bytes.
   case valueTooLong(limit: Int)
-  /// The lifetime is not from 1 ms to 10 years.
+  /// The TTL is not between 1 ms and 10 years.
   case lifetimeOutOfRange
-  /// The map holds as many tuples or bytes as its limits allow.
+  /// The map has reached its limit on tuples or bytes.
   case full
-  /// The outbox is full: neighbours have not received the earlier messages. Try again later.
+  /// The send queue is full because neighbours have not received earlier messages. Retry later.
   case wouldBlock
-  /// The condition does not hold: the key's present version, nil when it has none.
+  /// The write's condition was not met. `present` is the key's current version, or nil if the key does not
+  /// exist.
   case conditionFailed(present: TupleVersion?)
-  /// The node keeps no list of members, which ephemeral tuples need.
+  /// Ephemeral tuples require the member list, which is disabled in the node's configuration.
   case membershipNeeded
   /// Tuples are disabled in the node's configuration.
   case disabled

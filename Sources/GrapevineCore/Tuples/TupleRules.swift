@@ -1,59 +1,64 @@
 // The limits and timeouts of tuples.
 
-/// The parameters of the map of tuples.
+/// The settings for tuples, the key-value pairs of the replicated map.
 public struct TupleRules: Sendable, Equatable {
-  /// The maximum number of tuples, including the tombstones of removed ones; 16 to 2^24.
+  /// The maximum number of tuples, including the tombstones of removed tuples; 16 to 2^24.
   ///
-  /// Further ones are refused and counted. Default: 262,144, chosen here: 28 MiB of the smallest ones.
+  /// At the limit, the node refuses new tuples and counts them. Default: 262,144, which needs 28 MiB for the
+  /// smallest tuples.
   public var capacity = 1 << 18
 
-  /// The maximum bytes of keys and values; 64 KiB to 4 GiB, and no less than two of the longest values.
+  /// The maximum total size of all keys and values, in bytes; 64 KiB to 4 GiB, and enough for two values of
+  /// the maximum size.
   ///
-  /// Further ones are refused and counted. Default: 64 MiB, chosen here: 250 bytes for each tuple.
+  /// At the limit, the node refuses new tuples and counts them. Default: 64 MiB, about 250 bytes for each
+  /// tuple.
   public var bytes = 64 << 20
 
-  /// The longest value, in bytes; 1 to 2^24 - 1. It must be the same on all members, or some refuse tuples.
+  /// The maximum size of a value, in bytes; 1 to 2^24 - 1.
   ///
-  /// Default: 64 KiB, chosen here: configuration is small, and each member keeps all of it.
+  /// Use the same limit on all members, or some members will refuse large values. Default: 64 KiB, because
+  /// configuration values are small and every member stores all of them.
   public var valueLimit = 64 << 10
 
-  /// How far a writer's clock may be ahead of ours. Tuples with later timestamps are refused until our clock
-  /// catches up.
+  /// How far a writer's clock may be ahead of this node's clock.
   ///
-  /// It is also the slack of expiry: members drop a tuple as far apart as their clocks differ.
+  /// The node refuses a tuple with a later timestamp until its own clock catches up. Clock skew also affects
+  /// TTLs: if two members' clocks differ by 10 s, a tuple expires on them 10 s apart.
   ///
-  /// Default: 60 s, chosen here: a clock without any synchronisation drifts that far in weeks.
+  /// Default: 60 s. An unsynchronised clock takes weeks to drift that far.
   public var clockSkew = Duration.seconds(60)
 
-  /// The maximum time that a tombstone is kept for a member that is away.
+  /// The maximum time for which the node retains a tombstone for a member that is offline.
   ///
-  /// After that, only the hash of its key and its date remain. A member of 0.3.0 or earlier that was away for about as long
-  /// adopts the map of the others. Default: 24 hours, chosen here: longer than the repair of a machine,
-  /// and below `memory` of the members.
+  /// After that, the node retains only the hash of the key and the time of the removal. A member that runs
+  /// 0.3.0 or earlier, and was offline for about this long, replaces its map with the cluster's map.
+  ///
+  /// Default: 24 hours, longer than it takes to repair a machine, and shorter than `MembershipRules.memory`.
   public var horizon = Duration.seconds(86_400)
 
-  /// The interval between comparisons of the map with a neighbour.
+  /// The interval at which the node compares its map with a neighbour's (anti-entropy).
   ///
-  /// Default: 10 s, chosen here: tuples are sent as broadcasts, so comparisons find differences only after
-  /// failures.
+  /// Default: 10 s. Writes are broadcast immediately, so comparisons find differences only after failures.
   public var syncInterval = Duration.seconds(10)
 
-  /// The time after a writer's failure until its ephemeral tuples are removed for good; they are hidden at
-  /// once.
+  /// How long after a writer fails its ephemeral tuples are removed permanently.
   ///
-  /// Default: 60 s, chosen here: a partition that heals by then brings them back without being written again.
+  /// The tuples are hidden as soon as the writer fails. If a partition heals within this time, they reappear
+  /// without being written again. Default: 60 s.
   public var ephemeralGrace = Duration.seconds(60)
 
-  /// The timeout for a leaving member to hand over what it wrote and no neighbour has yet.
+  /// How long `leave` waits to replicate writes that no neighbour has received yet.
   ///
-  /// It adds to `Configuration.leaveTimeout`, and is hardly ever needed. Default: 10 s, chosen here: some megabytes on a
-  /// slow link.
+  /// This time is added to `Configuration.leaveTimeout`, and is rarely needed. Default: 10 s, enough for a
+  /// few megabytes on a slow link.
   public var handoverTimeout = Duration.seconds(10)
 
-  /// The maximum number of coded symbols in a comparison of two maps; a power of two from 64 to 2^22. More
-  /// differences than about 0.7 times as many are repaired by sending the whole map.
+  /// The maximum number of coded symbols exchanged to compare two maps; a power of two from 64 to 2^22.
   ///
-  /// Default: 65,536, chosen here: 48,000 differences; 4 MiB while so many are used.
+  /// If the number of differences exceeds about 0.7 times this limit, the node sends the whole map instead.
+  ///
+  /// Default: 65,536, which covers 48,000 differences and needs 4 MiB while fully used.
   public var symbolLimit = 1 << 16
 
   /// Creates the default rules.

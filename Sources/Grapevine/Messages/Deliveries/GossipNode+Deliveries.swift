@@ -3,7 +3,10 @@
 import GrapevineCore
 
 extension GossipNode {
-  /// Returns every message that the node delivers from now on, and every loss, in one order. Call it before the node joins.
+  /// Returns future messages and reports of lost messages in a single sequence.
+  ///
+  /// Use it to maintain state, such as a cache, that you must reset when messages are lost. Call it before
+  /// the node joins.
   ///
   /// ```swift
   /// var cache: [String: String] = [:]
@@ -15,19 +18,23 @@ extension GossipNode {
   /// }
   /// ```
   ///
-  /// A loss precedes all messages that were delivered after it was found. As ``allMessages-swift.property`` does, the sequence has
-  /// copies of the messages without a topic and of those of subscribed topics.
+  /// A loss appears before every message that is delivered after the loss was detected. Like
+  /// ``allMessages-swift.property``, the sequence contains copies of the messages without a topic and the
+  /// messages of subscribed topics.
   ///
-  /// - Parameter includesOwn: Whether it also has all that this node broadcasts, once the node has accepted it.
+  /// - Parameter includesOwn: Whether the sequence also contains this node's own broadcasts, as soon as the
+  ///   node has accepted them.
   public nonisolated func deliveries(includesOwn: Bool = false) -> Deliveries {
     Deliveries(reading: ClaimedReading(client.inbox, Claim(includesOwn: includesOwn, includesLosses: true)))
   }
 
-  /// Subscribes to a topic as ``subscription(_:includesOwn:)`` does, and returns its messages and losses in one order.
+  /// Subscribes to a topic like ``subscription(_:includesOwn:)``, and returns its messages and losses in a
+  /// single sequence.
   ///
-  /// Only the topic of a large message is known when it is lost. Every other loss may concern this topic, and is in the sequence.
+  /// The node knows the topic of a lost message only if the message was large. The sequence therefore
+  /// includes every other loss, even if that loss affected a different topic.
   ///
-  /// - Throws: `TopicError`; nothing changed.
+  /// - Throws: `TopicError` if the node cannot subscribe. Its subscriptions are then unchanged.
   public func deliveries(topic: String, includesOwn: Bool = false) throws(TopicError) -> Deliveries {
     let claim: Claim = Claim(
       topic: Array(topic.utf8), includesOwn: includesOwn, includesLosses: true, isScoped: true)
@@ -35,17 +42,18 @@ extension GossipNode {
     return Deliveries(reading: scope.reading, scope: scope)
   }
 
-  /// A message, or the report that some will not arrive.
+  /// A message, or a report of lost messages.
   public enum Delivery: Sendable {
-    /// A message with its own bytes.
+    /// A message that owns a copy of its payload.
     case message(TopicMessages.Element)
-    /// State that depends on messages is out of date.
+    /// Messages were lost, so any state that you derive from messages may be stale.
     case loss(MessageLoss)
   }
 
-  /// Messages and losses in the order of delivery. Ends when the node leaves.
+  /// Messages and losses, in delivery order. The sequence finishes when the node leaves.
   ///
-  /// A reader that falls 4,096 messages behind blocks the node, as a reader of ``GossipNode/messages`` does.
+  /// If you fall 4,096 messages behind, the node waits for you, as it does for a reader of
+  /// ``GossipNode/messages``.
   public struct Deliveries: AsyncSequence, Sendable {
     /// A message or a loss.
     public typealias Element = Delivery

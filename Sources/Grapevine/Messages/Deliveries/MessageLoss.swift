@@ -3,36 +3,38 @@
 import GrapevineCore
 
 extension GossipNode {
-  /// Messages that a reader will not receive.
+  /// A report of messages that a reader has missed.
   public struct MessageLoss: Equatable, Sendable {
-    /// The cause of a loss. Later releases may add others.
+    /// The cause of a loss. Future releases may add more reasons.
     public struct Reason: Equatable, Sendable, CustomStringConvertible {
-      /// Its name.
+      /// The name of the reason.
       public let description: String
 
       package init(_ name: String) { description = name }
 
-      /// No neighbour has the messages any more, or a large message has failed.
+      /// No neighbour retains the messages any more, or a large message could not be received.
       public static let lost: Reason = Reason("lost")
-      /// A large message was cancelled before it was complete here.
+      /// A large message was cancelled before this node had received all of it.
       public static let cancelled: Reason = Reason("cancelled")
-      /// Neighbours have forgotten senders while this node was away, so nobody knows their messages.
+      /// While this node was offline, its neighbours forgot some senders, so it is unknown which messages
+      /// were missed.
       public static let sendersForgotten: Reason = Reason("sendersForgotten")
       /// Messages of unknown age come as history, although some may be new.
       package static let undated: Reason = Reason("undated")
-      /// The reader began late or had stopped reading, and the queue was full.
+      /// The queue overflowed because the reader started late or stopped reading.
       public static let unread: Reason = Reason("unread")
-      /// The next ordered messages come without earlier ones, which may still arrive or be reported as lost.
+      /// The next ordered messages are delivered ahead of earlier messages. The earlier messages may still
+      /// arrive, or may be reported as lost.
       public static let overtaken: Reason = Reason("overtaken")
     }
 
-    /// The cause.
+    /// Why the messages were missed.
     public let reason: Reason
-    /// The most messages that are missing; nil when nobody knows.
+    /// An upper bound on the number of missed messages; nil if it is unknown.
     public let count: UInt64?
-    /// The run that sent them; nil when it is not known, or there are several.
+    /// The process instance that sent the messages; nil if it is unknown, or if there were several senders.
     public let sender: MemberID?
-    /// The first and the last of their numbers; nil when they are not known.
+    /// The range of the messages' sequence numbers; nil if it is unknown.
     public let sequences: ClosedRange<UInt64>?
     /// Their topic, which is empty for a message to all members; nil when it is not known.
     package var topic: [UInt8]?

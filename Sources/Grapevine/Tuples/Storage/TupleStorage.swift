@@ -2,13 +2,15 @@
 
 import GrapevineCore
 
-/// A store that keeps the tuples of one node over a restart.
+/// A store that persists one node's tuples across restarts.
 ///
-/// A node calls it on one thread of its own, one call at a time: first `load`, then any number of times
-/// `save`, last `close`. Calls may block on the disk.
+/// Use `SQLiteTupleStorage` from `GrapevineStore`, or implement this protocol for another database. The node
+/// calls the store on a dedicated thread, one call at a time: first `load`, then `save` any number of times,
+/// and finally `close`. The calls may block on disk I/O.
 ///
-/// A store must keep tombstones as it does tuples, with their whole version. Those whose keys begin with `grapevine.removed.`
-/// keep tuples removed after their own tombstones are released; there are at most 262,144 of them.
+/// A store must persist tombstones just like tuples, with their complete version. Tombstones whose keys start
+/// with `grapevine.removed.` prevent removed tuples from reappearing after the tuples' own tombstones are
+/// discarded. There are at most 262,144 such tombstones.
 ///
 /// ## Topics
 ///
@@ -18,7 +20,7 @@ import GrapevineCore
 /// - ``StoredTuple``
 /// - ``TupleRecovery``
 ///
-/// ### Trouble
+/// ### Errors and diagnostics
 ///
 /// - ``TupleStoreFindings``
 /// - ``TupleStoreDamage``
@@ -27,27 +29,28 @@ import GrapevineCore
 public protocol TupleStorage: AnyObject, Sendable {
   /// Opens the store and reads its tuples.
   ///
-  /// - Throws: `TupleStoreError` when it cannot be used; then the node is not created, and nothing there has changed.
+  /// - Throws: `TupleStoreError` if the store is unusable. The store must then be unchanged, and the node is
+  ///   not created.
   func load() throws(TupleStoreError) -> LoadedTuples
 
-  /// Writes a batch completely, or nothing of it. When this returns, the batch survives a crash of the program or the
-  /// machine.
+  /// Writes a batch atomically and durably. Once this method returns, the batch must survive a crash of the
+  /// program or the machine.
   ///
   /// - Parameters:
-  ///   - tuples: Records to keep in place of earlier ones of the same keys; each key once.
-  ///   - keys: Keys of records to delete; none of them among `tuples`.
-  ///   - sharedAt: A time that `load` must return, from the last batch written.
-  /// - Throws: `TupleStoreError` when it was not written; the node retries later, together with newer
+  ///   - tuples: The records to store, replacing earlier records with the same keys. Each key occurs once.
+  ///   - keys: The keys of the records to delete. None of these keys occurs in `tuples`.
+  ///   - sharedAt: A timestamp to store with the batch. `load` must return the latest saved value.
+  /// - Throws: `TupleStoreError` if the batch was not written. The node retries later, together with newer
   ///   changes.
   func save(
     _ tuples: [StoredTuple], forgetting keys: [[UInt8]], sharedAt: TupleClock
   ) throws(TupleStoreError)
 
-  /// Writes a batch as `save(_:forgetting:sharedAt:)` does, with all that `load` must return as
+  /// Writes a batch like `save(_:forgetting:sharedAt:)`, with the history that `load` must return as
   /// `LoadedTuples.history`.
   ///
-  /// By default a store keeps `sharedAt` alone. After an absence of three quarters of the horizon, its node then drops the tuples
-  /// that the others lack.
+  /// The default implementation stores only `sharedAt`. With such a store, a node that was offline for three
+  /// quarters of `TupleRules.horizon` drops any tuples that the other members are missing.
   func save(
     _ tuples: [StoredTuple], forgetting keys: [[UInt8]], history: TupleHistory
   ) throws(TupleStoreError)
@@ -57,7 +60,7 @@ public protocol TupleStorage: AnyObject, Sendable {
 }
 
 extension TupleStorage {
-  /// Keeps `history.sharedAt` alone.
+  /// Stores the batch with only `history.sharedAt`.
   public func save(
     _ tuples: [StoredTuple], forgetting keys: [[UInt8]], history: TupleHistory
   ) throws(TupleStoreError) {
@@ -95,9 +98,9 @@ package protocol RemovalStorage: TupleStorage {
 public struct LoadedTuples: Sendable, Equatable {
   /// The records, in any order; each key once.
   public var tuples: [StoredTuple]
-  /// The knowledge of removals.
+  /// What the node knew about past removals.
   public var history: TupleHistory
-  /// The damage of the store; nil when it is intact.
+  /// A report of corruption; nil if the store is intact.
   public var damage: TupleStoreDamage?
   /// Further findings, such as damaged records.
   public var findings = TupleStoreFindings()
@@ -115,31 +118,32 @@ public struct LoadedTuples: Sendable, Equatable {
     self.damage = damage
   }
 
-  /// Up to when other members had all of them.
+  /// The time up to which other members had received all of these tuples.
   public var sharedAt: TupleClock {
     get { history.sharedAt }
     set { history.sharedAt = newValue }
   }
 }
 
-/// Findings of a store when it was opened.
+/// What a store found when it was opened.
 public struct TupleStoreFindings: Sendable, Equatable {
-  /// Records that did not match their checksums and were skipped. Other members have them.
+  /// The number of records that were skipped because their checksums did not match. Other members have
+  /// copies.
   public var damaged = 0
-  /// The keys of some of them, as far as they can be read.
+  /// The keys of some of the damaged records, where they are readable.
   public var damagedKeys: [[UInt8]] = []
-  /// The version of the store's format, when it was an earlier one and was brought to the present one.
+  /// The store's previous format version, if the store was upgraded to the current format.
   public var upgradedFrom: Int?
 
   /// Creates empty findings.
   public init() {}
 }
 
-/// A store that was damaged, so that a new one was begun.
+/// A report that a store was corrupted and has been replaced with a new store.
 public struct TupleStoreDamage: Sendable, Equatable {
-  /// The damage, in words.
+  /// A description of the corruption.
   public var reason: String
-  /// The name under which it is kept now, in the same directory.
+  /// The new name of the corrupted store, in the same directory.
   public var setAside: String
 
   /// Creates a report.
@@ -149,17 +153,17 @@ public struct TupleStoreDamage: Sendable, Equatable {
   }
 }
 
-/// How loading the tuples of an earlier run ended.
+/// The result of loading tuples from the store at startup.
 public enum TupleRecovery: Sendable, Equatable {
-  /// There were none: it is the first run, or the node has no store.
+  /// There was nothing to load: the node is starting for the first time, or has no store.
   case none
-  /// They were read.
+  /// The tuples were loaded.
   ///
   /// - Parameters:
-  ///   - tuples: Records that were accepted, including tombstones.
-  ///   - refused: Records that were refused: expired, too old, or beyond the node's limits.
+  ///   - tuples: The number of accepted records, including tombstones.
+  ///   - refused: The number of records that were expired, too old, or beyond the node's limits.
   case loaded(tuples: Int, refused: Int)
-  /// The store was damaged, for this reason. It is now called `setAside`, in the same directory, and the node began
-  /// with the tuples that could be read; the other members have the rest.
+  /// The store was corrupted, and has been renamed to `setAside` in the same directory. The node started with
+  /// the readable tuples, and fetches the rest from other members.
   case damaged(reason: String, setAside: String)
 }

@@ -1,28 +1,28 @@
 // Errors of a store of tuples, with texts that include a remedy.
 
-/// Why tuples cannot be kept on the disk.
+/// An error from a tuple store.
 public struct TupleStoreError: Error, Equatable, Sendable, CustomStringConvertible {
-  /// The kinds of reasons.
+  /// The category of the error.
   public enum Reason: Sendable, Hashable {
-    /// Another node, perhaps of another program, has the store.
+    /// Another node, possibly in another process, is using the store.
     case inUse
-    /// A newer version of the program wrote it.
+    /// A newer version of the program wrote the store.
     case newerVersion
-    /// The file belongs to something else.
+    /// The file is not a tuple store.
     case foreign
-    /// It may not be read or written.
+    /// Permission to read or write the store was denied.
     case notPermitted
-    /// There is no room.
+    /// The store has run out of space.
     case full
     /// The disk or the file is faulty.
     case faulty
-    /// The node has ended.
+    /// The node has left, so the store is closed.
     case closed
-    /// Anything else.
+    /// Any other error.
     case other
   }
 
-  /// The kind of reason.
+  /// The category of the error.
   public var reason: Reason
   /// One sentence with the cause and the remedy.
   public var description: String
@@ -36,15 +36,15 @@ public struct TupleStoreError: Error, Equatable, Sendable, CustomStringConvertib
 
 /// Counters of a node's store of tuples.
 public struct TupleStoreStatistics: Sendable, Equatable {
-  /// Records written, and forgotten ones.
+  /// The number of records written or deleted.
   public var written: UInt64 = 0
   /// Batches written.
   public var batches: UInt64 = 0
   /// Attempts to write a batch that failed; each is retried.
   public var failures: UInt64 = 0
-  /// Why the last attempt failed; nil when it did not.
+  /// Why the last attempt failed; nil if it succeeded.
   public var lastFailure: String?
-  /// Changes that are not on the disk yet: one for each key of each batch.
+  /// The number of changes that are not on disk yet, counting each key once for each batch.
   public var pending = 0
 
   /// Creates counters, which are 0 by default.

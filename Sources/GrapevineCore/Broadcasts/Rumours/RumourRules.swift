@@ -1,62 +1,68 @@
 // How rumours are spread and when they grow cold: the variants of Demers et al., as values.
 
-/// The rules of rumour mongering; all members of a cluster have the same.
+/// The settings for rumour mongering. Use the same settings on all members.
 ///
-/// Source: Demers et al., "Epidemic algorithms for replicated database maintenance", PODC 1987, §1.4: once a
-/// cycle each member contacts one other, drawn at random. A member that knows a rumour spreads it (is
-/// infective) until it finds too often that others know it already. Some members may never hear of it; anti-entropy
-/// behind it provides certainty (§1.5).
+/// In each cycle, every member contacts one random member. A member that knows a rumour spreads it (is
+/// infective) until it finds too often that its partners already know the rumour. Some members may never hear
+/// a rumour, so anti-entropy completes the delivery.
+///
+/// Source: Demers et al., "Epidemic algorithms for replicated database maintenance", PODC 1987, §1.4 and
+/// §1.5.
 public struct RumourRules: Sendable, Equatable {
-  /// The senders in a contact.
+  /// Which side sends rumours when one member contacts another.
   public enum Exchange: Sendable, Equatable, CaseIterable {
     /// The caller sends its rumours.
     case push
-    /// The caller asks, and the called member sends its rumours, needed or not.
+    /// The caller requests rumours, and the called member sends all of its rumours, whether or not the caller
+    /// needs them.
     case pull
-    /// Both in one contact. The caller lists its rumours, so that these are not sent back.
+    /// Both sides send their rumours. The caller lists its rumours, so that they are not sent back.
     case pushPull
-    /// Young rumours are pushed, and not sent in answers. Older ones are sent only in answers to questions that do
-    /// not list them (Mercier, Hayez, Matos, "Optimal epidemic dissemination", arXiv 1709.00198: members that may
-    /// decline to send need n + o(n) messages). Needs `feedback`, which the questions bring.
+    /// New rumours are pushed, and are not sent in replies. Older rumours are sent only in reply to requests
+    /// that do not list them. Requires `feedback`, which the requests provide.
+    ///
+    /// Members that may decline to send need n + o(n) messages (Mercier, Hayez, Matos, "Optimal epidemic
+    /// dissemination", arXiv 1709.00198).
     case pushThenPull
   }
 
   /// When a member stops spreading a rumour.
   public enum Removal: Sendable, Equatable {
-    /// With probability 1/k in each cycle that speaks for it.
+    /// With probability 1/k in each cycle that counts towards stopping; see `feedback`.
     case coin(Int)
-    /// In the k-th cycle that speaks for it; with feedback, k in a row.
+    /// After k cycles that count towards stopping. With `feedback`, the k cycles must be consecutive.
     case counter(Int)
   }
 
-  /// The senders in a contact.
+  /// Which side sends rumours when one member contacts another.
   ///
-  /// Default: push, then pull, chosen here: about one copy for each member, where Demers' variants need two to
-  /// six for the same reach.
+  /// Default: `.pushThenPull`, which sends about one copy to each member. Demers' variants need two to six
+  /// copies for the same reach.
   public var exchange = Exchange.pushThenPull
 
-  /// The cycles that count towards stopping. With feedback: those in which the rumour was offered and no partner
-  /// needed it. Without (blind): all in which it was offered.
+  /// Whether a cycle counts towards stopping a rumour only if no partner needed the rumour.
   ///
-  /// Default: true; with blind removal rumours die early (Demers et al., PODC 1987, table 2).
+  /// If `false` (blind removal), every cycle in which the member offered the rumour counts. Default: `true`,
+  /// because rumours die early with blind removal (Demers et al., PODC 1987, table 2).
   public var feedback = true
 
-  /// When a member stops; k from 1 to 64.
+  /// When a member stops spreading a rumour; k is from 1 to 64.
   ///
-  /// Default: a counter of 3: missed 4 in 10^6 members by pulling (Demers et al., PODC 1987, table 3).
+  /// Default: a counter of 3, with which pulling missed 4 in 10^6 members (Demers et al., PODC 1987, table
+  /// 3).
   public var removal = Removal.counter(3)
 
-  /// The time between two contacts of a member; 1 ms to 60 s.
+  /// The length of a cycle, in which each member contacts one partner; 1 ms to 60 s.
   ///
-  /// Default: 100 ms, chosen here: longer than a round trip, so that a cycle's verdicts arrive within it.
+  /// Default: 100 ms, longer than a round trip, so that feedback arrives within the same cycle.
   public var cycle = Duration.milliseconds(100)
 
-  /// About how many members there are, 2 to 2^30: decides when pushing turns into pulling; no other exchange
-  /// looks at it.
+  /// The approximate number of members; 2 to 2^30.
   ///
-  /// Twice too many costs two copies in a hundred more, half as many a cycle more.
+  /// Only `.pushThenPull` uses it, to decide when to switch from pushing to pulling. An estimate that is
+  /// twice too high costs 2 % more copies, and half the true size costs one more cycle.
   ///
-  /// Default: 1,000, chosen here.
+  /// Default: 1,000.
   public var clusterSize = 1_000
 
   /// Whether a counter continues counting after a useful contact, instead of beginning anew.
@@ -68,7 +74,7 @@ public struct RumourRules: Sendable, Equatable {
   /// Creates the default rules.
   public init() {}
 
-  /// Creates rules with the default cycle and size.
+  /// Creates rules with the default `cycle` and `clusterSize`.
   public init(_ exchange: Exchange, feedback: Bool = true, removal: Removal) {
     self.exchange = exchange
     self.feedback = feedback
@@ -77,9 +83,9 @@ public struct RumourRules: Sendable, Equatable {
 }
 
 extension RumourRules {
-  /// Checks every value against its limits.
+  /// Checks that every value is within its allowed range.
   ///
-  /// - Throws: `ConfigurationError` naming the first value out of its limits.
+  /// - Throws: `ConfigurationError`, which names the first invalid value.
   public func validate() throws(ConfigurationError) {
     guard (1...64).contains(patience) else {
       throw ConfigurationError(description: "removal has k = \(patience); it must be from 1 to 64")

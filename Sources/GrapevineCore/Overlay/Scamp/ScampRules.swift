@@ -3,43 +3,50 @@
 /// The parameters of SCAMP (Ganesh, Kermarrec, Massoulié, "Peer-to-peer membership management for
 /// gossip-based protocols", IEEE Transactions on Computers 52(2), 2003).
 public struct ScampRules: Sendable, Equatable {
-  /// Copies of a newcomer's subscription that its contact sends beside the one to each member of its partial
-  /// view, the paper's c; 0 to 16. Views have about (c+1) ln n members.
+  /// How many extra copies of a new member's subscription its seed forwards (the paper's c); 0 to 16.
   ///
-  /// Default: 1, chosen here: messages survive the failure of about a share c/(c+1) of the members, one half,
-  /// and 56 links hold the views of 10^5 members.
+  /// The seed also forwards one copy to each member of its partial view. In a cluster of n members, views
+  /// contain about (c+1) ln n members.
+  ///
+  /// Default: 1. Broadcasts survive the failure of about c/(c+1) of the members, which is then one half, and
+  /// 56 links suffice for 10^5 members.
   public var copies = 1
 
-  /// Hops after which a forwarded subscription is kept by the next member with room, or dropped; 1 to 255.
+  /// The hop limit for a forwarded subscription; 1 to 255.
   ///
-  /// Default: 100, chosen here: a view of v keeps a subscription after v+1 hops on average, so that fewer
-  /// than one in a thousand of them get so far at 10^5 members; in small groups, where all members may hold the
-  /// newcomer already, it ends copies that would circulate for ever. In the paper each node drops a copy that it sees
-  /// for the tenth time, for which it would have to remember copies.
+  /// At the limit, the next member with space in its view accepts the subscription, or the subscription is
+  /// dropped. This stops copies from circulating forever in a small cluster, where every view may already
+  /// contain the new member. The paper instead drops a copy that a node sees for the tenth time, which
+  /// requires nodes to remember copies.
+  ///
+  /// Default: 100. With views of v members, a subscription is accepted after v+1 hops on average, so fewer
+  /// than one in a thousand reach the limit in a cluster of 10^5 members.
   public var hopLimit = 100
 
-  /// Time for which others hold our subscription; we subscribe again shortly before it is over. Nil for no
-  /// lease; 1 s to 10^6 s.
+  /// How long other members keep this node's subscription; 1 s to 10^6 s, or nil for no expiry.
   ///
-  /// Default: none, chosen here: links are watched, so that dead members leave the views without it, and
-  /// indirection keeps the views even. With a lease each member subscribes anew once a lease.
+  /// With a lease, the node subscribes again shortly before each expiry.
+  ///
+  /// Default: nil, because link monitoring already removes failed members from the views, and indirection
+  /// keeps the views balanced.
   public var lease: Duration?
 
-  /// Steps of the walk by which a subscription finds a random contact (the paper's indirection); 0 to 64, 0 to
-  /// have the first contact treat it.
+  /// The length of the random walk that selects the member to handle a subscription (the paper's
+  /// indirection); 0 to 64.
   ///
-  /// Default: 32, chosen here: several times the hops between any two of 10^5 members.
+  /// With 0, the seed handles the subscription itself. Default: 32, several times the number of hops between
+  /// any two of 10^5 members.
   public var walkLength = 32
 
-  /// After this time in no member's view we subscribe again; 1 s to 10^6 s.
+  /// How long the node may be absent from all views before it subscribes again; 1 s to 10^6 s.
   ///
-  /// Default: 10 s, chosen here: ten times as long as a subscription needs. Links are watched, so the node notices
-  /// its isolation.
+  /// The node detects its isolation by monitoring its links. Default: 10 s, ten times as long as a
+  /// subscription takes.
   public var isolationTime = Duration.seconds(10)
 
   /// Breaks the rule that views keep with probability 1/(1+v), to show that the simulator would notice.
   var keepsAlways = false
 
-  /// Creates the default parameters.
+  /// Creates the default rules.
   public init() {}
 }
