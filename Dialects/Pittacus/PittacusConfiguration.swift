@@ -36,75 +36,75 @@ public struct PittacusConfiguration: Sendable {
   /// Datagrams that wait to be sent or acknowledged; rounded up to a power of two, 16 to 65,536. When it is full of
   /// unsent ones, `broadcast` throws `wouldBlock`; else the oldest is no longer repeated.
   ///
-  /// Default: 4,096; chosen here, the original's 100 (MAX_OUTPUT_MESSAGES) lose messages in a burst of 40.
+  /// Default: 4,096. The original's 100 (MAX_OUTPUT_MESSAGES) lose messages in a burst of 40.
   public var outputSlots = 4_096
   /// Messages of all originators that are kept for members that missed them, 1 to 2^20.
   ///
-  /// Default: 4,096; chosen here, the original keeps the last of each of 25 originators (DATA_LOG_SIZE).
+  /// Default: 4,096. The original keeps the last of each of 25 originators (DATA_LOG_SIZE).
   public var logMessages = 4_096
   /// Bytes of their payloads, at least `receiveLimit`.
   ///
-  /// Default: 512 KiB; chosen here.
+  /// Default: 512 KiB.
   public var logBytes = 512 << 10
   /// Originators with remembered numbers, 20 to 32,768. A new one takes the place of the one that has been silent
   /// longest, if that is at least `originatorIdle`; otherwise its messages are dropped.
   ///
-  /// Default: 1,024; chosen here, the original forgets the 21st.
+  /// Default: 1,024. The original forgets the 21st.
   public var originators = 1_024
   /// Numbers of each originator among which a message that arrives late is still told from one that was delivered;
   /// rounded up to a multiple of 64, 64 to 65,536.
   ///
-  /// Default: 4,096; chosen here, as many as the log has messages.
+  /// Default: 4,096, as many as the log has messages.
   public var window = 4_096
   /// See `originators`.
   ///
-  /// Default: 5 min; chosen here.
+  /// Default: 5 min.
   public var originatorIdle = Duration.seconds(300)
   /// Members in the table, 1 to 32,768. When it is full, a peer that contacts us replaces one that we only heard of;
   /// others are not taken in.
   ///
-  /// Default: 1,024; chosen here.
+  /// Default: 1,024.
   public var members = 1_024
 
   /// Time that a message has to arrive by itself before it is asked for or offered.
   ///
-  /// Default: 200 ms; chosen here, twice the time of a push through 64 members with 15 ms a hop.
+  /// Default: 200 ms, twice the time of a push through 64 members with 15 ms a hop.
   public var repairDelay = Duration.milliseconds(200)
   /// Times that a missing message is asked for before it is given up, 1 to 255: peers that keep the last message of
   /// each originator only cannot supply it.
   ///
-  /// Default: 16; chosen here.
+  /// Default: 16.
   public var repairAttempts = 16
   /// Messages that one member is sent for repair in a second, and at once, 1 to 65,535. A host that is none, or has not
   /// yet shown that it receives, gets 12 at most.
   ///
-  /// Default: 256; chosen here.
+  /// Default: 256.
   public var repairRate = 256
   /// STATUS datagrams of one member, or of a host that is none, that are compared and answered in a second, and at
   /// once, 1 to 65,535.
   ///
-  /// Default: 64; chosen here.
+  /// Default: 64.
   public var statusRate = 64
   /// STATUS datagrams that a member gets at its turn when there are more originators than one can name, 1 to 16.
   ///
-  /// Default: 4; chosen here, 200 members that all send at once then agree in seconds.
+  /// Default: 4. Then 200 members that all send at once agree in seconds.
   public var statusParts = 4
   /// MEMBER_LIST datagrams that one HELLO is answered with, 0 to 1,024: three members each, other ones each time.
   ///
-  /// Default: 32; chosen here.
+  /// Default: 32.
   public var listsPerHello = 32
   /// The first pause between two HELLOs to contacts that do not answer; it doubles up to `helloInterval`.
   ///
-  /// Default: 2 s; chosen here.
+  /// Default: 2 s.
   public var helloRetry = Duration.seconds(2)
   /// Time between two HELLOs to a member that seems to have forgotten this one.
   ///
-  /// Default: 30 s; chosen here.
+  /// Default: 30 s.
   public var helloInterval = Duration.seconds(30)
   /// Whether a peer's numbers begin at a value that follows from its uid, and not at 1. A restarted peer then begins
   /// above the numbers of its predecessor at the same address, which others remember.
   ///
-  /// Default: true; chosen here.
+  /// Default: true.
   public var numbersFromUID = true
 
   /// Creates a configuration with the defaults.

@@ -9,21 +9,21 @@ import GrapevineCore
 
 /// A run that tests the reliable level. The seed determines all of it.
 public struct ReliabilityScenario: Sendable {
-  /// Processes in the cluster. Default: 1,000, chosen here.
+  /// Processes in the cluster. Default: 1,000.
   public var nodes = 1_000
   /// Reliable messages broadcast during the faults, in bursts; a tenth as many best-effort ones go between
-  /// them. Default: 100, chosen here.
+  /// them. Default: 100.
   public var messages = 100
-  /// Processes that broadcast. Default: 5, chosen here: long streams test more than many short ones.
+  /// Processes that broadcast. Default: 5. Long streams test more than many short ones.
   public var senders = 5
   /// Neighbours to which a message is pushed by rumour mongering; nil for Plumtree. Default: nil, as in
   /// `Configuration`.
   public var fanout: Int?
-  /// The probability that a datagram is lost. Default: 0.3, chosen here.
+  /// The probability that a datagram is lost. Default: 0.3.
   public var loss = 0.3
-  /// Crashes as a share of the processes; half of them restart. Default: 0.05, chosen here.
+  /// Crashes as a share of the processes; half of them restart. Default: 0.05.
   public var crashes = 0.05
-  /// Partitions, each of which heals. Default: 2, chosen here.
+  /// Partitions, each of which heals. Default: 2.
   public var partitions = 2
   /// The seed.
   public var seed: UInt64 = 1

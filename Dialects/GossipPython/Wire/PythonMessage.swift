@@ -117,7 +117,7 @@ public struct PythonMultiaddress: Equatable, Sendable {
   /// Where that is; nil for anything but a numeric IPv4 address with a port that can be sent to.
   public let endpoint: Endpoint?
 
-  /// The longest text read, in bytes. Chosen here: twice the longest IPv4 address.
+  /// The longest text read, in bytes. This is twice the longest IPv4 address.
   public static var textLimit: Int { 64 }
 
   /// Writes an address; nil for IPv6, to which originals cannot send.

@@ -23,7 +23,8 @@ public enum PythonWireError: Error, Equatable, Sendable {
 }
 
 extension PythonDatagram {
-  /// The longest name of an originator that is read, in bytes. Chosen here: an address and an original's uid.
+  /// The longest name of an originator that is read, in bytes. This is enough for an address and an
+  /// original's uid.
   public static var idLimit: Int { 96 }
   /// The longest datagram that originals read whole, in bytes.
   public static var lengthLimit: Int { 1_024 }

@@ -20,11 +20,11 @@ public struct ZPLItem: Equatable, Sendable {
 ///
 /// Any tree can be saved and loaded again: values for which that is impossible are refused.
 public struct ZPLDocument: Equatable, Sendable {
-  /// The longest text that is read or written, in bytes, chosen here: settings of a node need a few hundred.
+  /// The longest text that is read or written, in bytes. Settings of a node need a few hundred.
   public static let textLimit = 262_144
-  /// The longest line that is read or written, in bytes, chosen here.
+  /// The longest line that is read or written, in bytes.
   public static let lineLimit = 16_384
-  /// How many levels of items there may be, chosen here.
+  /// How many levels of items there may be.
   public static let depthLimit = 64
 
   /// The comments that begin in the first column, without their `#`. Others are not kept.

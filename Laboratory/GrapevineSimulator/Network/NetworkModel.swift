@@ -5,34 +5,34 @@ import GrapevineCore
 /// The faults and delays of a virtual network; all probabilities are per datagram and independent.
 public struct NetworkModel: Sendable, Equatable {
   /// How long a datagram is under way. Default: a new delay for each datagram, between `delayLow` and
-  /// `delayHigh`, chosen here: it reorders, which is the harder case.
+  /// `delayHigh`. It reorders, which is the harder case.
   public var latency = LatencyModel.perDatagram
-  /// The addition to the delay of a link, new for each datagram: uniform from 0 to this share of the delay, at most
-  /// 100. Not for `LatencyModel.perDatagram`, which is nothing but jitter. Default: 0, chosen here.
+  /// The addition to the delay of a link, new for each datagram: uniform from 0 to this share of the delay,
+  /// at most 100. Not for `LatencyModel.perDatagram`, which is nothing but jitter. Default: 0.
   public var jitter = 0.0
-  /// The shortest delay of a datagram, for `LatencyModel.perDatagram`. Default: 1 ms, chosen here.
+  /// The shortest delay of a datagram, for `LatencyModel.perDatagram`. Default: 1 ms.
   public var delayLow = Duration.milliseconds(1)
   /// The longest delay of a datagram, for `LatencyModel.perDatagram`; delays are uniform between the two.
-  /// Default: 10 ms, chosen here.
+  /// Default: 10 ms.
   public var delayHigh = Duration.milliseconds(10)
-  /// The probability that a datagram is lost. Default: 0, chosen here.
+  /// The probability that a datagram is lost. Default: 0.
   public var loss = 0.0
-  /// The probability that a datagram arrives twice. Default: 0, chosen here.
+  /// The probability that a datagram arrives twice. Default: 0.
   public var duplication = 0.0
-  /// The probability that one bit or more of a datagram is changed. Default: 0, chosen here.
+  /// The probability that one bit or more of a datagram is changed. Default: 0.
   public var corruption = 0.0
   /// The probability that a datagram is held back by up to ten times the longest delay, or the delay of its
-  /// link, so that later ones overtake it. Default: 0, chosen here.
+  /// link, so that later ones overtake it. Default: 0.
   public var reordering = 0.0
-  /// The outgoing access link of every process; nil is a link without limits. Default: nil, chosen here.
+  /// The outgoing access link of every process; nil is a link without limits. Default: nil.
   public var bandwidth: Bandwidth?
-  /// Bytes that wait for a paused or blocked process; further ones are dropped. Default: 614,400, chosen here: the
-  /// 512 datagrams of 1,200 bytes that simulated nodes take for their receive buffer.
+  /// Bytes that wait for a paused or blocked process; further ones are dropped. Default: 614,400: the 512
+  /// datagrams of 1,200 bytes that simulated nodes take for their receive buffer.
   public var receiveBufferBytes = 614_400
   /// Another size, which half of all seeds have instead.
   var otherReceiveBufferBytes: Int?
-  /// Bytes that are held back while a process is blocked; further ones are dropped. Default: 614,400, chosen here: as
-  /// many as wait for it.
+  /// Bytes that are held back while a process is blocked; further ones are dropped. Default: 614,400, as many
+  /// as wait for it.
   public var sendBufferBytes = 614_400
 
   /// Creates a network without faults.

@@ -6,8 +6,8 @@ import GrapevineCore
 public struct SiteDelays: Sendable, Equatable {
   /// The names of the sites: those of the header, or their numbers from 1.
   public let names: [String]
-  /// The sites of the processes, from process 0 on and repeated as often as needed. Default: every site once,
-  /// chosen here: processes go round the sites.
+  /// The sites of the processes, from process 0 on and repeated as often as needed. Default: every site once.
+  /// Processes go round the sites.
   public var assignment: [Int] {
     didSet { assignment = Self.usable(assignment, sites: names.count) }
   }

@@ -30,7 +30,8 @@ import GrapevineCore
 /// }
 /// ```
 public struct FrameProtection: ~Copyable, @unchecked Sendable {
-  /// The default number of remembered senders: chosen here as `MembershipRules.capacity`. A full table needs 2.8 MB.
+  /// The default number of remembered senders, the same as `MembershipRules.capacity`. A full table needs 2.8
+  /// MB.
   public static let defaultSenders = 16_384
   /// The own identities that a run remembers, to refuse its own frames. Each lasts for 2^32 frames.
   static let identitiesMax = 64

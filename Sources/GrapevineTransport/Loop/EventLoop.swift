@@ -69,8 +69,8 @@ public final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable 
   ///
   /// - Parameters:
   ///   - name: The thread's name for debuggers; the first 15 bytes count.
-  ///   - stackBytes: The thread's stack. Chosen here: 256 KiB, of which only pages in use occupy memory; the jobs of a
-  ///     node's actor are shallow. Use more when code of unknown depth runs on the loop.
+  ///   - stackBytes: The thread's stack. Default: 256 KiB, of which only pages in use occupy memory; the jobs
+  ///     of a node's actor are shallow. Use more when code of unknown depth runs on the loop.
   /// - Throws: `TransportError.system` when the process may have no more descriptors or threads.
   public init(name: String = "grapevine", stackBytes: Int = 256 << 10) throws(TransportError) {
     state = try LoopState(name: name, stackBytes: stackBytes)

@@ -22,8 +22,8 @@ public final class MemoryNetwork: Sendable {
 
   /// Creates a network without ports.
   ///
-  /// - Parameter queueLimit: The most datagrams that are queued at one port; clamped to 16 to 8,192. Chosen
-  ///   here: 1,024, sixteen full batches. A port uses memory only for the longest queue it ever had, 2 KiB a
+  /// - Parameter queueLimit: The most datagrams that are queued at one port; clamped to 16 to 8,192. Default:
+  ///   1,024, sixteen full batches. A port uses memory only for the longest queue it ever had, 2 KiB a
   ///   datagram.
   public init(queueLimit: Int = 1_024) {
     self.queueLimit = TransportLimits.clampedWindow(queueLimit)

@@ -38,11 +38,11 @@ public final class UDPTransport: TrainTransport {
   ///
   /// - Parameters:
   ///   - endpoint: An address of this machine, or all zeros for all of them; port 0 picks a free port.
-  ///   - receiveBufferBytes: The receive buffer to ask for, in bytes. Chosen here: 4 MiB, which holds more than 3,000
-  ///     datagrams: those of a few hundred peers while the node waits for its turn on a busy machine. The system may
-  ///     grant less (`net.core.rmem_max` on Linux).
-  ///   - sendBufferBytes: The send buffer to ask for, in bytes. Chosen here: like the receive buffer, so that a burst
-  ///     of one full receive window can leave at once.
+  ///   - receiveBufferBytes: The receive buffer to ask for, in bytes. Default: 4 MiB, which holds more than
+  ///     3,000 datagrams: those of a few hundred peers while the node waits for its turn on a busy machine.
+  ///     The system may grant less (`net.core.rmem_max` on Linux).
+  ///   - sendBufferBytes: The send buffer to ask for, in bytes. Default: the same as for the receive buffer,
+  ///     so that a burst of one full receive window can leave at once.
   public convenience init(
     bind endpoint: Endpoint, receiveBufferBytes: Int = 4 << 20, sendBufferBytes: Int = 4 << 20
   ) throws(TransportError) {

@@ -18,7 +18,8 @@ public struct LargeLab: Sendable {
   public var slowest = 50_000_000
   /// The fastest access link, in bits a second.
   public var fastest = 150_000_000
-  /// The queue of a node's access link, as a time at its rate. Chosen here: about one round trip, as in routers.
+  /// The queue of a node's access link, as a time at its rate. The default is about one round trip, as in
+  /// routers.
   public var queue = Duration.milliseconds(200)
   /// The one-way delays: uniform between the two, drawn for each pair of nodes and each direction.
   public var nearest = Duration.milliseconds(40)
