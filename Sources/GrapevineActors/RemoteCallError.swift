@@ -99,19 +99,20 @@ public struct RemoteCallError: DistributedActorSystemError, Equatable, CustomStr
     guard let key = actor?.entity?.key else { return nil }
     if key.utf8.count > GossipActorSystem.keyLimit || reason == .unknownActor { return detail }
     return reason == .memberGone
-      ? "the entity's member has failed or left: the next call starts it on another one" : nil
+      ? "the entity's member has failed or left: the next call starts it on another member" : nil
   }
 
   private var advice: String {
     switch reason {
-    case .unknownActor: "the actor has been released: look up another one"
+    case .unknownActor: "the actor has been released: look up another actor"
     case .unknownTarget:
       "the actor has no such distributed function: build both programs with the same declaration"
     case .unknownType:
       "the callee cannot use a generic argument: use a type that both programs have, not private or deeply nested"
-    case .badArguments: "an argument could not be coded: give its type compatible fields in both programs"
+    case .badArguments:
+      "an argument could not be encoded or decoded: give its type compatible fields in both programs"
     case .overloaded: "too many calls are in progress: retry later, or raise callLimit and byteLimit"
-    case .tooLarge: "the arguments are too long: raise transfers.limit of all members"
+    case .tooLarge: "the arguments are too long: raise transfers.limit on all members"
     case .badResult:
       "the function has run, but its result could not be transferred: check its type and its length"
     case .thrown: "the function has thrown an error"

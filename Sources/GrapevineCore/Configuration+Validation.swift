@@ -91,7 +91,7 @@ extension Configuration {
       guard otherClusterName == nil else {
         throw ConfigurationError(
           description:
-            "members with identities sign the cluster's name, so it has no second one: change it on all at once"
+            "members with identities sign the cluster's name, so they cannot accept a second name: rename the cluster on all members at once"
         )
       }
       let length = SignedFact.keyLength

@@ -42,11 +42,11 @@ struct StoreFault: Error {
     switch primary {
     case SQLITE_CORRUPT, SQLITE_NOTADB:
       return (.faulty, "restart the node, which sets the file aside and begins a new one")
-    case SQLITE_FULL: return (.full, "make room on its disk")
+    case SQLITE_FULL: return (.full, "free disk space")
     case SQLITE_READONLY, SQLITE_PERM, SQLITE_AUTH, SQLITE_CANTOPEN:
-      return (.notPermitted, "let the program write there, or name another file")
+      return (.notPermitted, "grant the program write access, or choose another file")
     case SQLITE_BUSY, SQLITE_LOCKED: return (.inUse, "stop the other program that has it open")
-    case SQLITE_IOERR: return (.faulty, "make room on its disk, and check the disk for faults")
+    case SQLITE_IOERR: return (.faulty, "free disk space, and check the disk for faults")
     default: return (.other, "name another file")
     }
   }

@@ -27,7 +27,7 @@ final class StoreLock {
       guard error == EWOULDBLOCK else { throw StoreFiles.error(path, "cannot be locked", error) }
       throw TupleStoreError(
         .inUse,
-        "the store \(path) is in use by another node: stop that one, or give each node a file of its own")
+        "the store \(path) is in use by another node: stop that node, or give each node a file of its own")
     }
     self.descriptor = descriptor
     identity = FileIdentity(of: path + ".lock")
@@ -196,12 +196,12 @@ enum StoreFiles {
   static func fault(_ what: String, _ error: Int32) -> StoreFault {
     let (reason, advice): (TupleStoreError.Reason, String) =
       switch error {
-      case EACCES, EPERM, EROFS: (.notPermitted, "let the program write there, or name another file")
-      case ENOSPC, EDQUOT, EFBIG: (.full, "make room on its disk, or name another file")
+      case EACCES, EPERM, EROFS: (.notPermitted, "grant the program write access, or choose another file")
+      case ENOSPC, EDQUOT, EFBIG: (.full, "free disk space, or name another file")
       case ENOENT, ENOTDIR: (.other, "create its directory first, or name another file")
       case EISDIR: (.other, "that is a directory: name a file in it")
       case ELOOP: (.other, "that is a symbolic link: name the file itself")
-      case EMFILE, ENFILE: (.other, "allow more open files")
+      case EMFILE, ENFILE: (.other, "raise the limit on open files")
       default: (.other, "name another file")
       }
     return StoreFault(

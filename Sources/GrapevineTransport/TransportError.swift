@@ -33,18 +33,18 @@ public enum TransportError: Error, Equatable, Sendable, CustomStringConvertible 
     case .addressInUse(let endpoint):
       "\(endpoint.text) is in use: stop the program that holds port \(endpoint.port), or bind to port 0 for a free one"
     case .addressNotAvailable(let endpoint):
-      "\(endpoint.text) is not an address of this machine: bind to one that `ip address` lists, or to "
+      "\(endpoint.text) is not an address of this machine: bind to an address that `ip address` lists, or to "
         + (endpoint.ipv4 == nil ? "[::]:\(endpoint.port)" : "0.0.0.0:\(endpoint.port)") + " for all of them"
     case .interfaceMissing(let endpoint):
       "\(endpoint.text) needs an interface of this machine: write it after the address, as in [fe80::1%eth0]:7946"
     case .notPermitted(let endpoint) where endpoint.unixNumber != nil:
-      "not permitted to be \(endpoint.text): this user may not write to the directory; have its owner share it with a group"
+      "not permitted to bind to \(endpoint.text): this user may not write to the directory; have its owner share it with a group"
     case .notPermitted(let endpoint):
-      "not permitted to bind to \(endpoint.text): choose a port from 1024 on, or let the program bind there"
+      "not permitted to bind to \(endpoint.text): choose a port of 1024 or higher, or grant the program permission"
     case .familyNotSupported(let endpoint):
       "this machine has no \(endpoint.ipv4 == nil ? "IPv6" : "IPv4"), which \(endpoint.text) needs: bind to the other family"
     case .directoryUnusable(let path, let reason):
-      "no node can be in the directory \"\(path)\": \(reason)"
+      "cannot create a node's socket in the directory \"\(path)\": \(reason)"
     case .noFreePort:
       "all 65535 ports of the in-memory network are bound: release a transport first"
     case .system(let call, let error):

@@ -32,18 +32,18 @@ public enum JoinError: Error, Equatable, Sendable, CustomStringConvertible {
   public var description: String {
     switch self {
     case .noContactAnswered where !causes.isEmpty:
-      "no contact let this node join: " + causes.joined(separator: "; ")
+      "no seed accepted this node: " + causes.joined(separator: "; ")
     case .noContactAnswered(let contacts):
-      "no contact answered (\(contacts.joined(separator: ", "))): check the addresses, that a node runs there and is "
+      "no seed responded (\(contacts.joined(separator: ", "))): check the addresses, that a node runs there and is "
         + "not bound to 127.0.0.1, that it has the same transport, cluster name and keys, and that no firewall blocks "
-        + "UDP. Where one does, use the transport `.udpOrTCP` (--transport auto of agents)"
+        + "UDP. If UDP is blocked, use the transport `.udpOrTCP` (for an agent, --transport auto)"
     case .nameTaken(let name, let by):
-      "the member at \(by) has the name \"\(name)\" already: give this node another name, or stop the other one "
-        + "and wait until it is known to be gone"
+      "the member at \(by) already uses the name \"\(name)\": choose another name, or stop that member "
+        + "and wait until it is listed as left or failed"
     case .alreadyJoined:
-      "the node has joined already"
+      "the node has already joined"
     case .hasLeft:
-      "the node has left the cluster: create another one to join again"
+      "the node has left the cluster: create a new node to join again"
     }
   }
 }

@@ -21,6 +21,6 @@ package final class CallEffects: Sendable {
     guard !error.mayHaveCounted, current?.count.load(ordering: .relaxed) != 0 else { return error }
     return StateError(
       mayHaveCounted: true,
-      cause: "a step of the call has failed, and other steps may have counted: \(error.cause)")
+      cause: "a step of the call has failed, and other steps may have been committed: \(error.cause)")
   }
 }

@@ -81,7 +81,7 @@ extension RowStore {
   package func claimRow(_ key: StateKey, first: Int64) async throws -> StateRow {
     guard let row = try await run(.claim(first: first), at: key).first else {
       throw StateError(
-        mayHaveCounted: false, cause: "the store has not counted a claim: look for a trigger on its table")
+        mayHaveCounted: false, cause: "the store did not record a claim: look for a trigger on its table")
     }
     return row
   }

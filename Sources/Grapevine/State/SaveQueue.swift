@@ -22,8 +22,8 @@ public struct StateError: Error, Codable, Equatable, CustomStringConvertible {
   /// The outcome, the cause and the remedy.
   public var description: String {
     mayHaveCounted
-      ? "the update may have counted, so read the state before you repeat it (\(cause))"
-      : "the update has not counted, so repeat it (\(cause))"
+      ? "the update may have been committed: read the state before retrying (\(cause))"
+      : "the update was not committed: it is safe to retry (\(cause))"
   }
 
   /// The store has returned false.

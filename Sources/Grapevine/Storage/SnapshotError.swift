@@ -19,11 +19,12 @@ public enum SnapshotError: Error, Equatable, Sendable, CustomStringConvertible {
     switch self {
     case .notCreated(let directory, let error):
       "the data directory \(directory) cannot be created: \(Self.text(error)); "
-        + (error == ENOENT ? "create its parent directory first, or name another" : Self.advice(error))
+        + (error == ENOENT
+          ? "create its parent directory first, or choose another directory" : Self.advice(error))
     case .notADirectory(let path):
-      "\(path) is not a directory: name another one to keep members in"
+      "\(path) is not a directory: choose another path for the data directory"
     case .inUse(let directory):
-      "the data directory \(directory) is in use by another node: stop that one, or give each node a directory of "
+      "the data directory \(directory) is in use by another node: stop that node, or give each node a directory of "
         + "its own"
     case .unusable(let directory, let call, let error):
       "the data directory \(directory) cannot be used: \(call) failed: \(Self.text(error)); \(Self.advice(error))"
@@ -36,10 +37,10 @@ public enum SnapshotError: Error, Equatable, Sendable, CustomStringConvertible {
 
   private static func advice(_ error: Int32) -> String {
     switch error {
-    case EACCES, EPERM, EROFS: "let the program write there, or name another directory"
-    case ENOSPC, EDQUOT, EFBIG: "make room there, or name another directory"
-    case EMFILE, ENFILE: "allow more open files"
-    default: "name another directory"
+    case EACCES, EPERM, EROFS: "grant the program write access, or choose another directory"
+    case ENOSPC, EDQUOT, EFBIG: "free disk space, or choose another directory"
+    case EMFILE, ENFILE: "raise the limit on open files"
+    default: "choose another directory"
     }
   }
 }
@@ -54,7 +55,7 @@ public struct SnapshotVersionError: Error, Equatable, Sendable, CustomStringConv
   /// One sentence with the cause and the way out.
   public var description: String {
     "the members or messages in the data directory \(directory) were written by a newer version of this program (their format is "
-      + "\(found), this program knows \(SnapshotFormat.version)): use that version, or name another directory; "
+      + "\(found), this program knows \(SnapshotFormat.version)): use that version, or choose another directory; "
       + "nothing was changed"
   }
 }

@@ -4,13 +4,14 @@ extension BroadcastError: CustomStringConvertible {
   /// The cause and the remedy.
   public var description: String {
     switch self {
-    case .wouldBlock: "neighbours have not received the earlier messages: try again later"
+    case .wouldBlock:
+      "the send queue is full because neighbours have not received earlier messages: try again later"
     case .tooLarge(let limit):
-      "it has more than \(limit) bytes: send it in parts, or raise the limit of all members"
-    case .empty: "there is nothing to send: only broadcasts may be empty"
+      "the message is larger than \(limit) bytes: split it, or raise the limit on all members"
+    case .empty: "there is nothing to send: a transfer needs at least one byte"
     case .notConnected: "the node is not a member of a cluster: join first"
-    case .unordered: "messages of the best-effort level have no order"
-    case .topicTooLong: "a topic has at most 255 bytes"
+    case .unordered: "best-effort messages cannot be ordered: use the reliable level, or omit the order"
+    case .topicTooLong: "the topic is too long: the limit is 255 bytes"
     }
   }
 }
@@ -21,12 +22,12 @@ extension DirectError: CustomStringConvertible {
     switch self {
     case .wouldBlock: "too many messages are unacknowledged: try again later"
     case .tooLarge(let limit):
-      "it has more than \(limit) bytes: raise transfers.limit of all members. Or it names more members: ask them by a tag"
+      "the message exceeds the limit of \(limit) bytes or recipients: raise transfers.limit on all members, or select the recipients by a tag"
     case .notConnected: "the node is not a member of a cluster: join first"
     case .disabled:
-      "the node keeps no list of members, or has no direct messages: set both in its configuration"
-    case .unknownMember: "no other living member is known by this id"
-    case .notOpen: "the question is already answered, or has timed out: ask with a longer timeout"
+      "direct messages or the member list are disabled: enable both in the node's configuration"
+    case .unknownMember: "no other living member has this id"
+    case .notOpen: "the request was already answered, or has timed out: ask with a longer timeout"
     }
   }
 }
@@ -36,9 +37,9 @@ extension DirectFailure: CustomStringConvertible {
   public var description: String {
     switch self {
     case .timedOut:
-      "the member did not confirm it in time, but may have it: send it again if that is harmless"
+      "the member did not confirm the message in time, but may have received it: retry if a duplicate is harmless"
     case .gone:
-      "the member has failed, left or restarted; if it was cut off, the message may still arrive"
+      "the member has failed, left or restarted; if it is only partitioned, the message may still arrive"
     }
   }
 }
@@ -47,10 +48,10 @@ extension ForgetError: CustomStringConvertible {
   /// The cause and the remedy.
   public var description: String {
     switch self {
-    case .unknownMember: "no member is known by this id, or it is forgotten already"
-    case .living: "the member is alive, or may be: it would be back at once"
+    case .unknownMember: "no member has this id, or the member was already forgotten"
+    case .living: "the member is alive or only suspected, so it would reappear immediately: stop it first"
     case .notConnected: "the node is not a member of a cluster: join first"
-    case .wouldBlock: "there is no room for the announcement now: try again later"
+    case .wouldBlock: "the send queue is full: try again later"
     }
   }
 }
@@ -59,16 +60,17 @@ extension TupleError: CustomStringConvertible {
   /// The cause and the remedy.
   public var description: String {
     switch self {
-    case .keyTooLong(let limit): "the key is too long: it has at most \(limit) bytes"
-    case .valueTooLong(let limit): "the value is too long: it has at most \(limit) bytes"
+    case .keyTooLong(let limit): "the key is too long: the limit is \(limit) bytes"
+    case .valueTooLong(let limit): "the value is too long: the limit is \(limit) bytes"
     case .lifetimeOutOfRange: "the lifetime must be from 1 ms to 10 years"
-    case .full: "the map of tuples is full: remove some, or raise the limits of all members"
-    case .wouldBlock: "neighbours do not keep up: try again"
-    case .conditionFailed(let present?): "the condition does not hold: the present version is \(present)"
+    case .full: "the map of tuples is full: remove some tuples, or raise the limits on all members"
+    case .wouldBlock: "neighbours cannot keep up with the writes: try again later"
+    case .conditionFailed(let present?): "the condition does not hold: the current version is \(present)"
     case .conditionFailed(nil): "the condition does not hold: there is no such tuple"
-    case .membershipNeeded: "an ephemeral tuple needs the list of members, which this node does not keep"
-    case .disabled: "the node keeps no tuples: they are disabled in its configuration"
-    case .ended: "the node has left. It also leaves when `run` cannot join: see the error of that call"
+    case .membershipNeeded:
+      "ephemeral tuples require the member list, which is disabled in the node's configuration"
+    case .disabled: "tuples are disabled in the node's configuration"
+    case .ended: "the node has left. If `run` could not join the cluster, see the error that it threw"
     }
   }
 }

@@ -50,8 +50,8 @@ enum MemberData {
       guard !key.isEmpty, key.count <= 255, value.count <= 255 else {
         throw MemberDataError(
           description:
-            "the tag \(String(decoding: key, as: UTF8.self)) is \(key.count) and \(value.count) bytes long; "
-            + "a key has 1 to 255 bytes, a value at most 255")
+            "the tag \(String(decoding: key, as: UTF8.self)) has a key of \(key.count) bytes and a value of \(value.count); "
+            + "a key must be 1 to 255 bytes, and a value at most 255")
       }
       bytes.append(UInt8(key.count))
       bytes += key
@@ -60,7 +60,7 @@ enum MemberData {
     }
     guard bytes.count <= Member.tagLimit else {
       throw MemberDataError(
-        description: "the tags take \(bytes.count) bytes; a member has at most \(Member.tagLimit)")
+        description: "the tags take \(bytes.count) bytes; the limit is \(Member.tagLimit)")
     }
     return bytes
   }
@@ -103,10 +103,10 @@ enum MemberData {
     let bytes = Array(name.utf8)
     guard bytes.count <= Member.nameLimit else {
       throw MemberDataError(
-        description: "the name takes \(bytes.count) bytes; a member's has at most \(Member.nameLimit)")
+        description: "the name is \(bytes.count) bytes long; the limit is \(Member.nameLimit)")
     }
     guard bytes.withUnsafeBytes(isName) else {
-      throw MemberDataError(description: "the name has control characters; choose one without")
+      throw MemberDataError(description: "the name contains control characters: remove them")
     }
   }
 }

@@ -26,7 +26,8 @@ public enum IdentityFile {
     let identity = try MemberIdentity(seed: UnsafeRawBufferPointer(seed.bytes).bytes)
     guard identity.publicKey.bytes.elementsEqual(member.bytes) else {
       throw SecurityError(
-        .fileContent, "\(path): its seed is not that of its member: one of them is mistyped")
+        .fileContent,
+        "\(path): the 'seed' line does not match the 'member' line: check both for typing errors")
     }
     return identity
   }

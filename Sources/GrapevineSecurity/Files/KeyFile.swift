@@ -47,7 +47,8 @@ public enum KeyFile {
       try keyring.install(key)
     }
     guard let sealing else {
-      throw SecurityError(.fileContent, "no key in \(path) seals: begin one line with 'seal'")
+      throw SecurityError(
+        .fileContent, "no key in \(path) is marked for encryption: begin one line with 'seal'")
     }
     try keyring.use(sealing)
     return keyring

@@ -48,7 +48,7 @@ struct SecretFile {
     }
     guard count < room.count else { throw tooLong }
     guard isWhole, format.encoding != .utf32 else {
-      throw SecurityError(.fileContent, "\(path) is no text in UTF-8 or UTF-16: save it as UTF-8")
+      throw SecurityError(.fileContent, "\(path) is not UTF-8 or UTF-16 text: save it as UTF-8")
     }
     result.extend(by: count)
     return result
@@ -123,7 +123,7 @@ struct SecretFile {
         (.fileNotPrivate, "that is a symbolic link, which is not followed here: name the file itself")
       case EEXIST: (.fileSystem, "it may hold keys that are in use, so name another file")
       case EACCES, EPERM, EROFS: (.fileSystem, "let the user that runs the program read and write it")
-      case ENOSPC, EDQUOT: (.fileSystem, "make room on its disk")
+      case ENOSPC, EDQUOT: (.fileSystem, "free disk space")
       case EISDIR, ENOTDIR: (.fileSystem, "name a file in a directory that exists")
       default: (.fileSystem, "name another file")
       }

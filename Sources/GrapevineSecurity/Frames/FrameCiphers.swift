@@ -33,7 +33,7 @@ struct FrameCiphers: ~Copyable {
     clear(slot)
     let openSSL = try load()
     guard let seal = openSSL.EVP_CIPHER_CTX_new(), let open = openSSL.EVP_CIPHER_CTX_new() else {
-      throw SecurityError(.memory, "no memory for a cipher: allow the program more")
+      throw SecurityError(.memory, "no memory for a cipher: raise the program's memory limit")
     }
     (sealing[slot], opening[slot]) = (seal, open)
     guard openSSL.EVP_EncryptInit_ex(seal, openSSL.EVP_aes_128_ocb(), nil, key, nil) == 1,
@@ -49,7 +49,7 @@ struct FrameCiphers: ~Copyable {
     guard let functions = gv_cipher_load()?.pointee else {
       let file = String(cString: gv_cipher_library)
       throw SecurityError(
-        .library, "keys need \(file) of OpenSSL, which is not here: \(String(cString: gv_cipher_remedy))"
+        .library, "keys need \(file) of OpenSSL, which is not installed: \(String(cString: gv_cipher_remedy))"
       )
     }
     openSSL = functions

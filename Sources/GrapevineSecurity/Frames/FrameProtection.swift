@@ -188,7 +188,7 @@ public struct FrameProtection: ~Copyable, @unchecked Sendable {
       ciphers.seal(
         slot, nonce: scratch.pointer(at: 0), associated: scratch.pointer(at: Self.associatedStart),
         header.length + 8, payload.baseAddress?.assumingMemoryBound(to: UInt8.self), payload.count, to: body)
-    else { throw SecurityError(.library, "OpenSSL could not seal a frame") }
+    else { throw SecurityError(.library, "OpenSSL could not encrypt a frame") }
     counters.sealed &+= 1
     return length
   }

@@ -25,7 +25,7 @@ public struct ClusterKey: ~Copyable, Sendable {
     let memory = secret.bytes
     bytes.withUnsafeBytes { memory.copyMemory(from: $0) }
     guard sodium_is_zero(secret.pointer(), Self.length) == 0 else {
-      throw SecurityError(.badKey, "a cluster key of zeros is no secret: generate one")
+      throw SecurityError(.badKey, "a cluster key of all zeros is not secret: generate a random key")
     }
     self.init(secret: secret)
   }

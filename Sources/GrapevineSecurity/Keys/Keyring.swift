@@ -43,7 +43,8 @@ public struct Keyring: ~Copyable, Sendable {
     guard !slots.contains(id) else { return false }
     guard !retired.contains(id) else {
       throw SecurityError(
-        .keyRetired, "the key \(id) was retired and old frames would count again: install a new key")
+        .keyRetired,
+        "the key \(id) was retired, and reinstalling it would let old frames be replayed: install a new key")
     }
     guard let slot = slots.firstIndex(of: nil) else {
       throw SecurityError(
@@ -70,7 +71,7 @@ public struct Keyring: ~Copyable, Sendable {
   public mutating func retire(_ id: KeyID) throws(SecurityError) {
     let slot = try slot(of: id)
     guard slot != sealingSlot else {
-      throw SecurityError(.keyInUse, "the key \(id) seals: use another one first")
+      throw SecurityError(.keyInUse, "the key \(id) is in use for encryption: switch to another key first")
     }
     sodium_memzero(secrets.base + slot * Self.slotLength, Self.slotLength)
     slots[slot] = nil
@@ -85,7 +86,7 @@ public struct Keyring: ~Copyable, Sendable {
     let (own, before) = (ids, other.retired)
     if let id = own.first(where: before.contains) {
       throw SecurityError(
-        .keyRetired, "\(file) has the retired key \(id): put the present keys back before the next start")
+        .keyRetired, "\(file) has the retired key \(id): restore the current keys before the next start")
     }
     retired = (before + other.ids.filter { !own.contains($0) }).suffix(Self.retiredCapacity)
   }

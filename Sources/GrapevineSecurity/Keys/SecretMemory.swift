@@ -20,7 +20,7 @@ struct SecretMemory: ~Copyable, @unchecked Sendable {
       throw SecurityError(.library, "libsodium could not be started: does the system offer random bytes?")
     }
     guard count > 0, let base = sodium_malloc(count) else {
-      throw SecurityError(.memory, "no memory for \(count) secret bytes: allow the program more")
+      throw SecurityError(.memory, "no memory for \(count) secret bytes: raise the program's memory limit")
     }
     sodium_memzero(base, count)
     self.base = base

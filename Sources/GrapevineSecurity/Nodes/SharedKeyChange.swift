@@ -73,7 +73,7 @@ extension ClusterKeys {
     protection.policy = .sealedOnly
     let opened = frame.withUnsafeBytes { protection.open($0, into: memory.bytes, context: run.value) }
     guard case .sealed(let payload, let sealer, _) = opened, isNew(sealer), payload.count > 0 else {
-      throw SecurityError(.badKey, "the request is not sealed with a key of this member")
+      throw SecurityError(.badKey, "the request is not encrypted with any of this member's keys")
     }
     let plain = UnsafeRawBufferPointer(rebasing: memory.bytes[payload])
     switch (plain[0], plain.count) {

@@ -37,7 +37,7 @@ package enum SecretPlace {
   package static func fault(of descriptor: Int32, at path: String, for user: uid_t? = nil) -> String? {
     var status = stat()
     guard fstat(descriptor, &status) == 0 else {
-      return "\(path) cannot be looked at: \(String(cString: strerror(errno)))"
+      return "\(path) cannot be accessed: \(String(cString: strerror(errno)))"
     }
     guard status.st_mode & S_IFMT == S_IFREG else { return "\(path) is not a file: name one" }
     let isHandedOver = isMounted(descriptor, at: path) || status.st_uid == 0 && isInSecrets(path)
@@ -56,8 +56,8 @@ package enum SecretPlace {
       ? "set mode \(octal(UInt32(mode & 0o644))) at its source, with chmod on the host or in the platform's settings"
       : "run 'chmod 600 \(path)'"
     return
-      "\(path) has mode \(octal(UInt32(mode))), so that others may use its secrets: \(remedy), "
-      + "and change what is in it if others can have read it"
+      "\(path) has unsafe permissions for a file of secrets (mode \(octal(UInt32(mode)))): \(remedy), "
+      + "and rotate its secrets if other users may have read them"
   }
 
   /// Returns the error for another user's file. Root is not advised to change the owner, since a service that

@@ -269,7 +269,7 @@ extension TupleStoreError {
   fileprivate var ofTuple: TupleStoreError {
     TupleStoreError(
       reason,
-      "the tuple applies in the cluster, but is not on this node's disk"
+      "the write is applied in the cluster, but is not on this node's disk"
         + (reason == .closed ? ": " : " yet; the write is retried: ") + description)
   }
 }
