@@ -33,7 +33,7 @@ def claims(bed: Bed, switch: Switch) -> Claims:
     first = Peer(bed, one).start()
     second = Peer(bed, two).start("--join-timeout", "5", join=[first], waits=False)
     code = second.process.wait(TIMEOUT)
-    reason = next((line for line in second.output().splitlines()[::-1] if "no contact answered" in line), "")
+    reason = next((line for line in second.output().splitlines()[::-1] if "no seed responded" in line), "")
     yield code == 1 and bool(reason), f"with --transport udp the second agent cannot join: {reason}"
     yield one.dropped() > 0, f"the wall dropped its datagrams: {one.dropped()}"
     first.stop()

@@ -148,7 +148,7 @@ struct KeysEndToEndTests {
     let (old, new) = (try place.draw("keys"), try place.draw("new"))
     let file = place.file("keys")
     let early = try place.run("keys", "retire", old, "--file", file)
-    #expect(early.code == 1 && early.error.contains("use another one first"))
+    #expect(early.code == 1 && early.error.contains("switch to another key first"))
     #expect(
       try place.run("keys", "install", place.file("new"), "--file", file).output == "* \(old)\n  \(new)\n")
     #expect(try place.run("keys", "use", new, "--file", file).output == "  \(old)\n* \(new)\n")

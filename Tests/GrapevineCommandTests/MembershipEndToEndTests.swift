@@ -150,7 +150,8 @@ struct MembershipEndToEndTests {
     let loser = try #require(old.isEnded ? 0 : new.isEnded ? 1 : nil)
     let ended = [old, new][loser].finish()
     #expect(ended.code == 1)
-    #expect(ended.error.contains("\(addresses[1 - loser]) has the name \"agent-2\""), "\(ended.error)")
+    #expect(
+      ended.error.contains("\(addresses[1 - loser]) already uses the name \"agent-2\""), "\(ended.error)")
     // The other one stays, and is the one that all speak of.
     (cluster.agents[2], cluster.addresses[2]) = ([old, new][1 - loser], addresses[1 - loser])
     #expect(cluster.allSeeAll())

@@ -41,7 +41,7 @@ struct NetworkEndToEndTests {
       let line = ["--bind", "127.0.0.1:7003", "--join", contact, "--name", "three", "--exit-at-end"]
       let ended = try end(line, saying: "ping\n")
       #expect(ended.code == 1)
-      #expect(ended.error.contains("the member at \(address) has the name \"three\" already"), "\(ended)")
+      #expect(ended.error.contains("the member at \(address) already uses the name \"three\""), "\(ended)")
       holder.signal(SIGTERM)
       _ = holder.finish()
       #expect(founder.wait { $0.changes(of: address).count > 1 })

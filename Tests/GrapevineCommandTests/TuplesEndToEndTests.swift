@@ -105,7 +105,7 @@ struct TuplesEndToEndTests {
     try #require(put.code == 0, "\(put.error)")
     let version = String(decoding: put.output.dropLast(), as: UTF8.self)
     let taken = try pair.tuples(0, "put", "k", "2", "--if-absent")
-    #expect(taken.code == 4 && taken.error.contains("the present version is \(version)"), "\(taken.error)")
+    #expect(taken.code == 4 && taken.error.contains("the current version is \(version)"), "\(taken.error)")
     #expect(try pair.tuples(0, "put", "k", "3", "--if-version", version).code == 0)
     #expect(try pair.tuples(0, "remove", "k", "--if-version", version).code == 4)
     #expect(try pair.tuples(0, "get", "k").output == Data("3".utf8))

@@ -79,7 +79,7 @@ struct TuplesOutputTests {
       #expect(try JSONReader.read(Array(errors[0].utf8)[...])["present"]?.text == Self.version.description)
       let failed = try run(verb, line, [errors[0]])
       #expect(failed.code == 4 && failed.output.isEmpty)
-      #expect(failed.error.hasSuffix("the condition does not hold: the present version is \(Self.version)\n"))
+      #expect(failed.error.hasSuffix("the condition does not hold: the current version is \(Self.version)\n"))
       let absent = try run(verb, line, [errors[1]])
       #expect(absent.code == 4 && absent.error.hasSuffix("there is no such tuple\n"))
       for (error, part) in [(errors[2], "--tuple-limit"), (errors[3], "no room\\x1b")] {

@@ -136,7 +136,7 @@ struct TuplesProgramTests {
       decoding: try Self.run(served, "put", "k", "1", "--if-absent").output.dropLast(), as: UTF8.self)
     #expect(TupleVersion(version) != nil)
     let taken = try Self.run(served, "put", "k", "2", "--if-absent")
-    #expect(taken.code == 4 && taken.error.contains("the present version is \(version)"))
+    #expect(taken.code == 4 && taken.error.contains("the current version is \(version)"))
     #expect(try Self.run(served, "put", "k", "3", "--if-version", version).code == 0)
     #expect(try Self.run(served, "remove", "k", "--if-version", version).code == 4)
     #expect(try Self.run(served, "get", "k").output == Data("3".utf8))

@@ -121,7 +121,7 @@ struct StoreFaultTests {
       try small.save(records(5_000, value: 400), forgetting: [], sharedAt: TupleClock(bits: 2))
     }
     #expect(error?.reason == .full)
-    #expect(error?.description.contains("make room on its disk") == true)
+    #expect(error?.description.contains("free disk space") == true)
     // The failed batch left nothing behind, not even a transaction.
     try small.save([record([1])], forgetting: [], sharedAt: TupleClock(bits: 3))
     small.close()
@@ -183,7 +183,7 @@ struct StoreFaultTests {
       defer { _ = setfsuid(geteuid()) }
       let error = try #require(loadFailure())
       #expect(error.reason == .notPermitted)
-      #expect(error.description.contains("let the program write there"))
+      #expect(error.description.contains("grant the program write access"))
     }
   #endif
 }

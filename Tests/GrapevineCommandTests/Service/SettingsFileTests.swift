@@ -229,7 +229,7 @@ struct SettingsFileTests {
     while agents.allSatisfy(\.process.isRunning), ContinuousClock.now < limit { usleep(20_000) }
     let loser = try #require(agents.first { !$0.process.isRunning })
     let end = loser.finish()
-    #expect(end.code == 64 && end.error.contains("has the name \"web\" already"), "\(end)")
+    #expect(end.code == 64 && end.error.contains("already uses the name \"web\""), "\(end)")
   }
 
   #if os(Linux)

@@ -73,7 +73,7 @@ struct RunTests {
         contacts: ["[100::]:9"], joinTimeout: .milliseconds(50), network: MemoryNetwork(), logger: log.logger)
     )
     await #expect(throws: JoinError.noContactAnswered(["[100::]:9"])) { try await node.run() }
-    #expect(log.first("no contact answered ([100::]:9)")?.level == .error)
+    #expect(log.first("no seed responded ([100::]:9)")?.level == .error)
     #expect(await node.messages.first { _ in true } == nil)
   }
 

@@ -228,10 +228,10 @@ struct SnapshotDirectoryTests {
     let directory = "/data"
     let texts: [(SnapshotError, String)] = [
       (.notCreated(directory: directory, error: ENOENT), "create its parent directory first"),
-      (.notCreated(directory: directory, error: EACCES), "let the program write there"),
-      (.notADirectory(directory), "name another one"),
+      (.notCreated(directory: directory, error: EACCES), "grant the program write access"),
+      (.notADirectory(directory), "choose another path"),
       (.inUse(directory: directory), "a directory of its own"),
-      (.unusable(directory: directory, call: "write", error: ENOSPC), "make room there"),
+      (.unusable(directory: directory, call: "write", error: ENOSPC), "free disk space"),
     ]
     for (error, advice) in texts {
       #expect(error.description.contains(directory) && error.description.contains(advice))

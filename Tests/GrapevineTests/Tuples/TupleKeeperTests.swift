@@ -129,7 +129,7 @@ struct TupleKeeperTests {
       // The second asks after the failure, and is not left waiting for the next attempt.
       let error = await #expect(throws: TupleStoreError.self) { try await keeper.writer.written(ticket) }
       #expect(error?.reason == .full)
-      #expect(error?.description.contains("applies in the cluster") == true)
+      #expect(error?.description.contains("is applied in the cluster") == true)
       #expect(error?.description.contains("the disk is full: make room") == true)
     }
     #expect(keeper.record.failures == 1)
