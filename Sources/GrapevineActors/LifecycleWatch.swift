@@ -85,8 +85,14 @@ extension LifecycleWatch {
 }
 
 extension Notice.Kind {
-  /// `watchTermination` was given the key of an entity, and watches nothing; `name` is the kind of the entity.
+  /// `watchTermination` was called with a reference from `Entities`. Such a reference names a key, which
+  /// never terminates, so the call has no effect. `name` is the kind of entity.
+  ///
+  /// To watch one instance, use a reference that the entity returns for itself.
   public static let keyNotWatched: Notice.Kind = Notice.Kind("keyNotWatched") { notice in
-    "a key of \(notice.name ?? "") cannot be watched, since it has no end: watch a reference that the entity returns for itself"
+    """
+    a key of \(notice.name ?? "") cannot be watched, because a key never terminates: watch a reference that \
+    the entity returns for itself
+    """
   }
 }

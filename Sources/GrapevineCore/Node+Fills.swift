@@ -7,7 +7,7 @@ extension Node {
       body(
         TableFill(
           "members", used: membership.table.livingCount, of: membership.table.capacity,
-          remedy: "divide the cluster, or raise membership.capacity at all members"))
+          remedy: "split the cluster, or raise membership.capacity on all members"))
     }
     order.topics.forEachFill(body)
     guard let rules = configuration.tuples else { return }
@@ -15,12 +15,12 @@ extension Node {
       TableFill(
         "tuples", used: tuples.table.count, of: rules.capacity,
         remedy: tuples.table.tombstoneCount > tuples.table.visibleCount
-          ? "most are tombstones of removed tuples: reuse keys, or raise tuples.capacity (--tuple-limit) at all members"
-          : "remove tuples, or raise tuples.capacity (--tuple-limit) at all members"))
+          ? "most are tombstones of removed tuples: reuse keys, or raise tuples.capacity (--tuple-limit) on all members"
+          : "remove tuples, or raise tuples.capacity (--tuple-limit) on all members"))
     body(
       TableFill(
         "tupleBytes", used: tuples.table.contentBytes, of: rules.bytes,
-        remedy: "remove tuples, or raise tuples.bytes (--tuple-bytes) at all members"))
+        remedy: "remove tuples, or raise tuples.bytes (--tuple-bytes) on all members"))
     guard let budget = configuration.memoryBudget else { return }
     body(
       TableFill(

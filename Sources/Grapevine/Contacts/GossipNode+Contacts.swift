@@ -4,14 +4,21 @@ import GrapevineCore
 import GrapevineTransport
 
 extension Notice.Kind {
-  /// The name of a contact has no address yet. `name` says why.
-  public static let contactUnknown = Notice.Kind("contactUnknown") { notice in
-    "\(notice.label); it is looked up again until this node has joined"
+  /// The DNS name of a seed does not resolve to an address yet. `name` contains the reason.
+  ///
+  /// This is normal while the seed is starting, because the lookup is retried until this member has joined.
+  /// Otherwise check the name and your DNS records.
+  public static let contactUnknown: Notice.Kind = Notice.Kind("contactUnknown") { notice in
+    "\(notice.label); the lookup is retried until this member has joined"
   }
 
-  /// Nobody answered on the local network, so this node has founded the cluster.
-  public static let foundedAlone = Notice.Kind("foundedAlone") { _ in
-    "no member of this cluster was heard on the local network: this node has founded it"
+  /// Discovery on the local network found no member of the cluster, so this member bootstrapped a new
+  /// cluster.
+  ///
+  /// This is normal for the first member. If other members are running, check that they use the same cluster
+  /// name and that the network passes multicast.
+  public static let foundedAlone: Notice.Kind = Notice.Kind("foundedAlone") { _ in
+    "no member of this cluster was found on the local network, so this member bootstrapped a new cluster"
   }
 }
 

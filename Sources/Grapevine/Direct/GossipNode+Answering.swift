@@ -175,8 +175,11 @@ extension MemberQuestion {
 }
 
 extension Notice.Kind {
-  /// A handler of `answerQuestions` has thrown the error `name`, or its answer cannot be sent.
+  /// A handler of `answerQuestions` threw an error, or its reply could not be sent. `name` contains the
+  /// error.
+  ///
+  /// Fix the handler. The member that sent the request receives no reply from this member.
   public static let answerFailed: Notice.Kind = Notice.Kind("answerFailed") { notice in
-    "a question has no answer, because its handler failed: \(notice.name ?? "")"
+    "a request was not answered, because its handler failed: \(notice.name ?? "")"
   }
 }

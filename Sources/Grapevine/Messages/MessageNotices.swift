@@ -3,25 +3,47 @@
 import GrapevineCore
 
 extension Notice.Kind {
-  /// A loop over a `Topic` ended because the node could not subscribe. `name` has the topic and the cause.
-  public static let topicRefused = Notice.Kind("topicRefused") { notice in
-    "this node cannot subscribe to the topic \(notice.label)"
+  /// A loop over a `Topic` ended because the node could not subscribe. `name` contains the topic and the
+  /// cause.
+  ///
+  /// Fix the cause that the message names. For example, shorten the topic to 255 bytes, or unsubscribe from
+  /// unused topics.
+  public static let topicRefused: Notice.Kind = Notice.Kind("topicRefused") { notice in
+    "this member cannot subscribe to the topic \(notice.label)"
   }
 
-  /// The node had fetched messages of its absence before the program subscribed to their topic, `name`.
+  /// This member caught up on the messages that it missed while offline before your program subscribed to the
+  /// topic `name`, so the subscription may be missing some of them.
+  ///
+  /// If you need those messages, subscribe before the node joins. For an agent, use `--topic`.
   public static let subscribedLate: Notice.Kind = Notice.Kind("subscribedLate") { notice in
-    "the subscription to \(notice.quotedName) may lack messages from this node's absence, which arrived before it began: "
-      + "if you need them, subscribe before the node joins (--topic of agents)"
+    """
+    the subscription to \(notice.quotedName) may be missing messages sent while this member was offline, \
+    because they arrived before it began: if you need them, subscribe before the node joins (agents: \
+    --topic)
+    """
   }
 
-  /// The application has stopped reading messages, and misses those that arrive from now on.
-  public static let notReading = Notice.Kind("notReading") { _ in
-    "the application reads no messages: the node continues without it, and gap events will report what it misses"
+  /// Your program has stopped reading messages. The node no longer waits for it, so the program misses the
+  /// messages that arrive from now on.
+  ///
+  /// Look for a message loop that is blocked. Gap events report which messages the program missed.
+  public static let notReading: Notice.Kind = Notice.Kind("notReading") { _ in
+    """
+    the application has stopped reading messages, so the node no longer waits for it: look for a blocked \
+    message loop. Gap events will report the missed messages
+    """
   }
 
-  /// The file that records handled messages is damaged. `name` is its new name.
-  public static let messagesDamaged = Notice.Kind("messagesDamaged") { notice in
-    "the data directory's file of messages is damaged and called \(notice.label) now: messages of the last run may be delivered again"
+  /// The file in the data directory that records which messages were handled is damaged. It was renamed to
+  /// `name`.
+  ///
+  /// Expect messages from before the restart to be delivered again, and check the disk.
+  public static let messagesDamaged: Notice.Kind = Notice.Kind("messagesDamaged") { notice in
+    """
+    the record of handled messages in the data directory is damaged and was renamed to \(notice.label): \
+    messages from before the restart may be delivered again
+    """
   }
 }
 

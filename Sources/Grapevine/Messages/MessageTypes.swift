@@ -73,16 +73,28 @@ extension GossipNode {
 }
 
 extension Notice.Kind {
-  /// A message of `member` with the tag `name` does not fit its type, and is skipped. `count` has all such messages of the tag so
-  /// far; each tag gives one notice a minute at most.
-  public static let undecodable = Notice.Kind("undecodable") { notice in
-    "a message with the tag \(notice.quotedName) from \(notice.member?.description ?? "a member") is skipped, \(notice.count ?? 1) so far, "
-      + "because of \(notice.subject ?? "its form"): make new fields optional, and deploy a new case everywhere before you send it"
+  /// A message from `member` with the type tag `name` could not be decoded, and was skipped. This typically
+  /// happens during a deploy that changes the type. `count` is the total for that tag, and each tag is
+  /// reported at most once a minute.
+  ///
+  /// Make new fields optional, and deploy a new enum case to every member before any member sends it.
+  public static let undecodable: Notice.Kind = Notice.Kind("undecodable") { notice in
+    """
+    skipped a message with the tag \(notice.quotedName) from \(notice.member?.description ?? "a member") \
+    that cannot be decoded, \(notice.count ?? 1) so far: \(notice.subject ?? "it is malformed"). Make new \
+    fields optional, and deploy a new enum case everywhere before you send it
+    """
   }
 
-  /// This node sends or reads two types whose tag is their common name, `name`.
-  public static let tagShared = Notice.Kind("tagShared") { notice in
-    "\(notice.subject ?? "two types") share the tag \(notice.quotedName), so each gets the messages of the other: "
-      + "give one of them a `static let tag`"
+  /// This node sends or reads two message types with the same name, such as `Cart.Deleted` and
+  /// `User.Deleted`. Both use the tag `name`, so the readers of each type also receive messages of the other
+  /// type.
+  ///
+  /// Declare a `static let tag` in one of the types.
+  public static let tagShared: Notice.Kind = Notice.Kind("tagShared") { notice in
+    """
+    \(notice.subject ?? "two types") share the tag \(notice.quotedName), so readers of each type receive \
+    both: declare a `static let tag` in one of the types
+    """
   }
 }

@@ -5,14 +5,19 @@ import GrapevineTransport
 import Synchronization
 
 extension Notice.Kind {
-  /// The disk refuses this node's writes, which are retried. `name` has the reason.
-  public static let diskFailing = Notice.Kind("diskFailing") { notice in
-    "nothing is kept on this node's disk, and a restart would lose it: \(notice.label)"
+  /// This member cannot write to its disk, so a restart would lose the unsaved state. `name` contains the
+  /// reason.
+  ///
+  /// Free disk space, or fix the error that the message names. The writes are retried automatically.
+  public static let diskFailing: Notice.Kind = Notice.Kind("diskFailing") { notice in
+    "this member cannot write to its disk, so a restart would lose unsaved state: \(notice.label)"
   }
 
-  /// The disk accepts writes again, and everything that waited is stored.
-  public static let diskWorking = Notice.Kind("diskWorking") { _ in
-    "this node's disk works again and has all that waited"
+  /// The disk accepts writes again after `diskFailing`, and all pending changes are saved.
+  ///
+  /// No action is needed.
+  public static let diskWorking: Notice.Kind = Notice.Kind("diskWorking") { _ in
+    "this member's disk works again, and all pending changes are saved"
   }
 }
 

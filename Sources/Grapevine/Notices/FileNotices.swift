@@ -4,10 +4,15 @@ import GrapevineCore
 import GrapevineTransport
 
 extension Notice.Kind {
-  /// The process may open no more files, so this node closes idle connections to open others.
-  public static let filesUsedUp = Notice.Kind("filesUsedUp") { _ in
-    "this process may open no more files, so connections to members take turns: allow more (ulimit -n, or LimitNOFILE= "
-      + "of a service)"
+  /// The process has reached its limit of open files, so this member closes idle connections in order to open
+  /// new ones.
+  ///
+  /// Raise the limit with `ulimit -n`, or with `LimitNOFILE=` in a systemd service.
+  public static let filesUsedUp: Notice.Kind = Notice.Kind("filesUsedUp") { _ in
+    """
+    this process has reached its limit of open files, so it closes idle connections to open new ones: raise \
+    the limit (ulimit -n, or LimitNOFILE= in a systemd service)
+    """
   }
 }
 

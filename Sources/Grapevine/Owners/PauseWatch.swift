@@ -37,9 +37,14 @@ final class PauseWatch: Sendable {
 }
 
 extension Notice.Kind {
-  /// The node has not run for `amount`, so others may have declared it failed.
+  /// The process was paused for `amount`, so other members may have declared it failed and taken over its
+  /// entities and jobs.
+  ///
+  /// Look for a stopped process, a suspended machine, swapping or CPU starvation.
   public static let wasPaused: Notice.Kind = Notice.Kind("wasPaused") { notice in
-    "this member has not run for \(notice.amountText), so others may have taken over its work: look for a stopped process, a suspended machine, "
-      + "swapping or a lack of processor time"
+    """
+    this member was paused for \(notice.amountText), so other members may have taken over its work: look for \
+    a stopped process, a suspended machine, swapping or CPU starvation
+    """
   }
 }

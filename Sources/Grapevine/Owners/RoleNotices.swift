@@ -20,83 +20,160 @@ extension Notice {
 }
 
 extension Notice.Kind {
-  /// This member has given up the role `name` after `amount`, while `count` instances still ran.
+  /// This member gave up the role `name` after waiting for `amount`, although `count` entities or jobs were
+  /// still running. Other hosts take over their keys, so two instances may overlap.
+  ///
+  /// Make the instances stop sooner, or raise `handoverTimeout`.
   public static let handoverTimedOut: Notice.Kind = Notice.Kind("handoverTimedOut") { notice in
-    "\(notice.count ?? 0) of the instances of \(notice.quotedName) did not end within \(notice.timeText), and others "
-      + "now take over their keys: let them end sooner, or raise handoverTimeout"
+    """
+    \(notice.count ?? 0) of the instances of \(notice.quotedName) did not stop within \(notice.timeText), \
+    and other hosts are taking over their keys: make them stop sooner, or raise handoverTimeout
+    """
   }
 
-  /// A tuple below `owners/` has the key of an offer, but is none; `name` is that key.
+  /// The tuple `name` is under the prefix `owners/`, where members announce the roles that they host, but it
+  /// is not a valid announcement (an offer). It is ignored.
+  ///
+  /// Remove the tuple, and do not write your own tuples under `owners/`.
   public static let offerUnreadable: Notice.Kind = Notice.Kind("offerUnreadable") { notice in
-    "the tuple \(notice.quotedName) is no offer of a role, and is ignored: remove it, and write nothing below owners/"
+    """
+    the tuple \(notice.quotedName) is not a valid offer to host a role, and is ignored: remove it, and do \
+    not write under owners/
+    """
   }
 
-  /// The other hosts of the role `name` have not accepted this member's offer, so it owns no key until they do.
+  /// The other hosts of the role `name` have not accepted the tuple with which this member offers to host the
+  /// role. This member runs no entities or jobs of the role until they do.
+  ///
+  /// Check that this member's clock is not ahead, and that the other hosts have not reached their tuple
+  /// limits.
   public static let offerRefused: Notice.Kind = Notice.Kind("offerRefused") { notice in
-    "the other hosts of \(notice.quotedName) have not accepted this member's offer, so it runs no key: check that its clock is "
-      + "not ahead, and that their maps of tuples have room"
+    """
+    the other hosts of \(notice.quotedName) have not accepted this member's offer to host it, so this member \
+    runs none of its keys: check that this member's clock is not ahead, and that the other hosts have room \
+    for more tuples
+    """
   }
 
-  /// Only `count` members offer the role `name`. That is below `leastMembers`, so this member runs no key.
+  /// Only `count` members host the role `name`. That is below the quorum, `leastMembers`, so this member runs
+  /// no entities or jobs of the role.
+  ///
+  /// Start more hosts, or look for a network partition.
   public static let tooFewHosts: Notice.Kind = Notice.Kind("tooFewHosts") { notice in
-    "\(notice.quotedName) has only \(counted(notice.count ?? 0, "host")), which is below leastMembers, so this member runs no "
-      + "key: start more hosts, or look for a partition"
+    """
+    \(notice.quotedName) has only \(counted(notice.count ?? 0, "host")), fewer than the quorum \
+    (leastMembers), so this member runs none of its keys: start more hosts, or look for a network partition
+    """
   }
 
-  /// Too few hosts of the role `name` have answered for `amount`, so this member has stopped its instances.
+  /// This member could not reach a quorum of the hosts of the role `name` for `amount`. It has stopped its
+  /// entities and jobs until `leastMembers` hosts are reachable.
+  ///
+  /// Look for a network partition.
   public static let hostsUnreachable: Notice.Kind = Notice.Kind("hostsUnreachable") { notice in
-    "this member has reached too few hosts of \(notice.quotedName) for \(notice.timeText), and has stopped its instances until "
-      + "leastMembers answer: look for a partition"
+    """
+    this member could not reach a quorum (leastMembers) of the hosts of \(notice.quotedName) for \
+    \(notice.timeText), and has stopped its instances until it can: look for a network partition
+    """
   }
 
-  /// The other hosts of the role `name` keep its state in another store, so this member has withdrawn its offer.
+  /// The other hosts of the role `name` save its state in a different store, so this member has stopped
+  /// hosting the role.
+  ///
+  /// Configure all hosts with the same database or file, and restart this member.
   public static let otherStore: Notice.Kind = Notice.Kind("otherStore") { notice in
-    "the other hosts of \(notice.quotedName) keep its state in another store, so this member runs no key: give all hosts the same "
-      + "database or file"
+    """
+    the other hosts of \(notice.quotedName) save its state in another store, so this member runs none of its \
+    keys: configure all hosts with the same database or file
+    """
   }
 
-  /// No second host of the role `name` can share this member's store.
+  /// A host in another container could not safely share this member's store for the role `name`. This happens
+  /// when a SQLite file is mounted on its own, or is part of the image.
+  ///
+  /// Mount the directory that contains the file into every container.
   public static let storeUnshared: Notice.Kind = Notice.Kind("storeUnshared") { notice in
-    "\(notice.quotedName) can have no host in another container: \(notice.subject ?? "")"
+    """
+    the store of \(notice.quotedName) cannot be shared with a host in another container: \
+    \(notice.subject ?? "")
+    """
   }
 
-  /// This member cannot use the store of the role `name` while other hosts can, and has left its keys to them.
+  /// This member cannot reach the store of the role `name`, but other hosts can, so it has handed its
+  /// entities and jobs over to them.
+  ///
+  /// Check this member's connection to the store. The member resumes hosting automatically when the store
+  /// responds.
   public static let storeUnreachable: Notice.Kind = Notice.Kind("storeUnreachable") { notice in
-    "this member has left the keys of \(notice.quotedName) to hosts that reach the store, and offers again when it can: it has "
-      + "failed with \(notice.subject ?? "")"
+    """
+    this member cannot reach the store of \(notice.quotedName), and has handed its keys over to other hosts \
+    until it can: the store failed with \(notice.subject ?? "")
+    """
   }
 
-  /// An update in the handler of `name` has left the time that was ringing, which does not ring again.
+  /// An update inside `alarm()` of the entity `name` left the alarm at the time that had just fired. An alarm
+  /// does not fire twice for the same time, so it was cleared.
+  ///
+  /// Set the alarm to `max(next, .now)` to fire it again, or to `nil` to clear it. Alternatively, use an
+  /// `AlarmValue`.
   public static let alarmCleared: Notice.Kind = Notice.Kind("alarmCleared") { notice in
-    "the alarm of \(notice.quotedName) is cleared, since an update in alarm() has left the time that was ringing: "
-      + "set max(next, .now) to ring again or nil to end, or use an AlarmValue"
+    """
+    the alarm of \(notice.quotedName) was cleared, because an update in alarm() left it at the time that had \
+    just fired: set max(next, .now) to fire it again or nil to clear it, or use an AlarmValue
+    """
   }
 
-  /// The start of `name` has cleared or postponed a stored alarm, since its ``AlarmValue`` is not due then.
+  /// When the entity `name` started, its stored alarm was cleared or postponed, because the `dueAt` of its
+  /// ``AlarmValue`` is nil or later.
+  ///
+  /// To preserve alarms that an earlier version of your program set, copy `alarm` into the value when the
+  /// entity starts.
   public static let alarmCorrected: Notice.Kind = Notice.Kind("alarmCorrected") { notice in
-    "the stored alarm of \(notice.quotedName) does not ring, since dueAt is nil or later: to keep the alarms of an earlier version, "
-      + "copy `alarm` into the value when the entity starts"
+    """
+    the stored alarm of \(notice.quotedName) was cleared or postponed, because dueAt is nil or later: to \
+    preserve the alarms of an earlier version, copy `alarm` into the value when the entity starts
+    """
   }
 
-  /// The stored value of `name` has fields that this program does not know, and that its next save erases.
+  /// The stored value of the entity `name` contains fields that this version of your program does not know,
+  /// for example after a rollback. The next save erases those fields.
+  ///
+  /// To prevent the data loss, conform the type to `StoredValue`. An entity with unknown fields then refuses
+  /// to start, unless `droppedFields` lists them.
   public static let fieldsDropped: Notice.Kind = Notice.Kind("fieldsDropped") { notice in
-    "the next save of \(notice.quotedName) erases fields that this program does not know (\(notice.subject ?? "")): conform their type "
-      + "to StoredValue, which refuses such a key unless droppedFields lists them"
+    """
+    the next save of \(notice.quotedName) erases fields that this program does not know \
+    (\(notice.subject ?? "")): conform their type to StoredValue, which refuses to load such a value unless \
+    droppedFields lists the fields
+    """
   }
 
-  /// The stored values of the key or role `name` could not be searched for unknown fields.
+  /// The stored values of the entity or role `name` could not be checked for unknown fields, so a save may
+  /// erase fields that another version of your program wrote.
+  ///
+  /// Fix the cause that the message names. A custom store must accept any `Codable` type, and `BinaryCoding`
+  /// must be able to encode the value.
   public static let fieldsUnchecked: Notice.Kind = Notice.Kind("fieldsUnchecked") { notice in
-    "saves of \(notice.quotedName) may erase fields that this program does not know: \(notice.subject ?? "")"
+    """
+    saves of \(notice.quotedName) may erase fields that this program does not know, because it cannot check \
+    for them: \(notice.subject ?? "")
+    """
   }
 
-  /// The job `name` has failed, and starts again after `amount`.
+  /// The job `name` threw an error. It restarts on the same member after `amount`.
+  ///
+  /// If the job keeps failing, fix the error that the message names.
   public static let jobFailed: Notice.Kind = Notice.Kind("jobFailed") { notice in
-    "the job \(notice.quotedName) has failed with \(notice.subject ?? ""), and starts again in \(notice.timeText)"
+    "the job \(notice.quotedName) failed with \(notice.subject ?? ""), and restarts in \(notice.timeText)"
   }
 
-  /// The entity or job `name` has not ended within `amount`.
+  /// The entity or job `name` did not stop within `amount`, so its next instance may run at the same time.
+  ///
+  /// Make it return promptly when its task is cancelled, or raise `handoverTimeout`.
   public static let slowStop: Notice.Kind = Notice.Kind("slowStop") { notice in
-    "\(notice.quotedName) has not stopped within \(notice.timeText), so its next instance may run beside it: let it end when "
-      + "it is cancelled, or raise handoverTimeout"
+    """
+    \(notice.quotedName) has not stopped within \(notice.timeText), so its next instance may run at the same \
+    time: make it return when it is cancelled, or raise handoverTimeout
+    """
   }
 }

@@ -109,15 +109,25 @@ struct KeptFile {
 }
 
 extension Notice.Kind {
-  /// The messages that this node kept for absent members were not written to the data directory when it ended.
+  /// At shutdown, this member could not save all of its retained messages to the data directory. Members that
+  /// are offline may be unable to catch up, and then report gaps.
+  ///
+  /// Free disk space, use a faster disk, or retain fewer messages (`--keep`).
   public static let logNotSaved: Notice.Kind = Notice.Kind("logNotSaved") { notice in
-    "the kept messages were not saved in the data directory (\(notice.subject ?? "")), so members that are away may report gaps: "
-      + "give the directory room and a faster disk, or keep fewer messages"
+    """
+    the retained messages were not saved in the data directory (\(notice.subject ?? "")), so offline members \
+    may report gaps: free disk space, use a faster disk, or retain fewer messages
+    """
   }
 
-  /// The messages that the last run kept for absent members could not be read from the data directory.
+  /// At startup, this member could not read the retained messages that it had saved in the data directory,
+  /// and deleted the file. Members that are offline may be unable to catch up, and then report gaps.
+  ///
+  /// Check the disk, and allow enough time for a graceful shutdown.
   public static let logNotRestored: Notice.Kind = Notice.Kind("logNotRestored") { notice in
-    "the file of the last run's kept messages was removed from the data directory, because \(notice.subject ?? ""): "
-      + "members that are away may report gaps. Check the disk, and give stops the time to end"
+    """
+    the file of retained messages was deleted from the data directory, because \(notice.subject ?? ""): \
+    offline members may report gaps. Check the disk, and allow enough time for a graceful shutdown
+    """
   }
 }

@@ -45,7 +45,7 @@ final class TakenKeeper {
       let recovery: LogRecovery? = directory.kept.read {
         recorder.restoreLog(into: &node, now: now, read: $0)
       }
-      if recovery == .damaged { notice.subject = "it is damaged, or was not written to its end" }
+      if recovery == .damaged { notice.subject = "it is damaged or incomplete" }
       if directory.hasRemovedKept { notice.subject = "the disk is full" }
     }
     return notice.subject == nil ? nil : notice
@@ -63,7 +63,7 @@ final class TakenKeeper {
     let limit: Int = failure.written / 4
     let isPartlySaved: Bool = limit > 0 && writeLog(of: node, newest: limit) == nil
     logFailure = Notice(.logNotSaved)
-    logFailure?.subject = failure.cause + (isPartlySaved ? "; only its newest \(limit) bytes were" : "")
+    logFailure?.subject = failure.cause + (isPartlySaved ? "; only the newest \(limit) bytes were saved" : "")
   }
 
   /// Writes the log, or its newest bytes.

@@ -62,9 +62,14 @@ struct Listing<Act: DistributedActor> where Act.ActorSystem == GossipActorSystem
 }
 
 extension Notice.Kind {
-  /// A look-up has found only actors of another type; `name` has the name and both types.
+  /// A lookup found actors with the requested name, but only of a different type. This happens when you
+  /// rename an actor or its module. `name` contains the published name and both types.
+  ///
+  /// Share a `@Resolvable` protocol between the programs before you rename the actor or its module.
   public static let actorsOfOtherType: Notice.Kind = Notice.Kind("actorsOfOtherType") { notice in
-    "a look-up has found no actor, since the type of \(notice.name ?? ""): share a @Resolvable protocol before you rename an "
-      + "actor or its module"
+    """
+    a lookup found no actor, because the type of \(notice.name ?? ""): share a @Resolvable protocol before \
+    you rename an actor or its module
+    """
   }
 }

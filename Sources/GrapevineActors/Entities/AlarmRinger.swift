@@ -115,12 +115,22 @@ extension HostedState {
 }
 
 extension Notice.Kind {
-  /// The alarm of the entity `name` has failed, or the alarms of the kind `name` could not be listed. The host tries again after `amount`,
-  /// which is nil when an update has cleared or postponed the alarm.
+  /// The alarm handler of the entity `name` failed, or the alarms of the entity kind `name` could not be
+  /// listed. The host retries after `amount`, which is nil if an update has cleared or postponed the alarm.
+  ///
+  /// Fix the error that the message names. A handler must also change a value that is due, or the alarm
+  /// counts as failed.
   public static let alarmFailed: Notice.Kind = Notice.Kind("alarmFailed") { notice in
-    "ringing the alarms of \(notice.quotedName) has failed with \(notice.subject ?? ""), and is "
-      + (notice.amount == nil
-        ? "not repeated, since an update has cleared or postponed the alarm"
-        : "tried again in \(notice.timeText), or when an update sets a new time")
+    if notice.amount == nil {
+      """
+      the alarm of \(notice.quotedName) failed with \(notice.subject ?? ""): it is not retried, because an \
+      update has cleared or postponed it
+      """
+    } else {
+      """
+      the alarm of \(notice.quotedName) failed with \(notice.subject ?? ""): it is retried in \
+      \(notice.timeText), or when an update sets a new time
+      """
+    }
   }
 }

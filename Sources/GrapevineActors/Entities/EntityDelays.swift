@@ -84,43 +84,77 @@ extension EntityDelays.Step {
 }
 
 extension Notice.Kind {
-  /// The entity `name` has not started within `amount`.
+  /// The entity `name` has not finished starting after `amount`, and calls to it are waiting.
+  ///
+  /// Check what the closure that creates the entity is awaiting. Set `RoleRules.startTimeout` to cancel such
+  /// starts.
   public static let slowStart: Notice.Kind = Notice.Kind("slowStart") { notice in
-    "the entity \(notice.quotedName) has not started within \(notice.timeText), and its calls wait: look at what its closure "
-      + "awaits. RoleRules.startTimeout cancels such a start"
+    """
+    the entity \(notice.quotedName) has not started within \(notice.timeText), and calls to it are waiting: \
+    check what its closure awaits, or set RoleRules.startTimeout to cancel slow starts
+    """
   }
 
-  /// The start of the entity `name` was cancelled after `amount`.
+  /// The entity `name` did not start within `amount`, so the start was cancelled. Calls to the entity are
+  /// retried.
+  ///
+  /// Check what its closure and its store are awaiting, or raise `startTimeout`.
   public static let startTimedOut: Notice.Kind = Notice.Kind("startTimedOut") { notice in
-    "the start of the entity \(notice.quotedName) was cancelled after \(notice.timeText), and its calls try again: look at what "
-      + "its closure and its store await, or raise startTimeout"
+    """
+    the start of the entity \(notice.quotedName) was cancelled after \(notice.timeText), and calls to it are \
+    retried: check what its closure and its store await, or raise startTimeout
+    """
   }
 
-  /// A call to the entity `name` still runs `amount` after that was to stop.
+  /// A call to the entity `name` is still running `amount` after the entity was asked to stop, so its next
+  /// instance may run at the same time.
+  ///
+  /// Make the calls shorter, or raise `handoverTimeout`.
   public static let callOutlastsStop: Notice.Kind = Notice.Kind("callOutlastsStop") { notice in
-    "a call to the entity \(notice.quotedName) still runs \(notice.timeText) after that was to stop, so the next "
-      + "instance may run beside it: make calls shorter, or raise handoverTimeout"
+    """
+    a call to the entity \(notice.quotedName) is still running \(notice.timeText) after the entity was asked \
+    to stop, so its next instance may run at the same time: make calls shorter, or raise handoverTimeout
+    """
   }
 
-  /// The state of the entity `name` could not be claimed or loaded, so it has not started.
+  /// The entity `name` did not start, because its state could not be claimed in the store or loaded from it.
+  ///
+  /// Fix the error that the message names. The next call to the entity tries again.
   public static let claimFailed: Notice.Kind = Notice.Kind("claimFailed") { notice in
-    "the entity \(notice.quotedName) has not started, because its claim has failed with \(notice.subject ?? ""): its next call "
-      + "tries again"
+    """
+    the entity \(notice.quotedName) did not start, because claiming its stored state failed with \
+    \(notice.subject ?? ""): the next call tries again
+    """
   }
 
-  /// The store has not accepted a save of the entity `name`, which has stopped.
+  /// The store did not accept a save of the entity `name`, so the entity was stopped.
+  ///
+  /// Check the store if this repeats. The next call restarts the entity from its stored state.
   public static let saveFailed: Notice.Kind = Notice.Kind("saveFailed") { notice in
-    "a save of the entity \(notice.quotedName) has failed with \(notice.subject ?? ""), so it has stopped: its next call starts it "
-      + "from the store"
+    """
+    saving the entity \(notice.quotedName) failed with \(notice.subject ?? ""), so the entity was stopped: \
+    the next call restarts it from the store
+    """
   }
 
-  /// The `run` of the entity `name` has thrown, and starts again after `amount`.
+  /// The `run()` method of the entity `name` threw an error. It restarts after `amount`.
+  ///
+  /// If it keeps failing, fix the error that the message names.
   public static let runFailed: Notice.Kind = Notice.Kind("runFailed") { notice in
-    "run() of the entity \(notice.quotedName) has failed with \(notice.subject ?? ""), and starts again in \(notice.timeText)"
+    """
+    run() of the entity \(notice.quotedName) failed with \(notice.subject ?? ""), and restarts in \
+    \(notice.timeText)
+    """
   }
 
-  /// The role `name` of entities could not be offered when the node had joined.
+  /// After joining, this member could not announce that it hosts the entities of the role `name`, so it runs
+  /// none of them.
+  ///
+  /// Fix the error that the message names, and restart this member.
   public static let offerFailed: Notice.Kind = Notice.Kind("offerFailed") { notice in
-    "this member does not host \(notice.quotedName), because its offer has failed with \(notice.subject ?? "")"
+    """
+    this member does not host \(notice.quotedName), because its offer to host the role failed with \
+    \(notice.subject ?? "")
+    """
   }
 }

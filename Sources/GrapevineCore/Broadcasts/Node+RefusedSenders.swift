@@ -1,15 +1,23 @@
 // Senders that are refused because more send at once than a node keeps in mind: reported here, and at the sender.
 
 extension Notice.Kind {
-  /// The messages of `member` have been refused here for a while: too many others send.
-  public static let senderRefused = Notice.Kind("senderRefused") { notice in
-    "the messages of \(notice.label) are refused here, because too many members send at once: raise streamCapacity"
+  /// This member has been refusing the messages of `member` for a while, because it is already tracking the
+  /// maximum number of publishers.
+  ///
+  /// Raise `streamCapacity`.
+  public static let senderRefused: Notice.Kind = Notice.Kind("senderRefused") { notice in
+    """
+    this member is refusing the messages of \(notice.label), because too many members are sending at once: \
+    raise streamCapacity
+    """
   }
 
-  /// `member` has accepted no message of this node for a while. It reports the reason itself: its program does not
-  /// read, a clock is wrong, or too many members send at once.
-  public static let messagesRefused = Notice.Kind("messagesRefused") { notice in
-    "\(notice.label) has accepted no message of this node for 15 s: its log says why"
+  /// `member` has accepted no messages from this member for 15 s.
+  ///
+  /// Read the log of that member for the reason: its program is not reading messages, a clock is wrong, or
+  /// too many members are publishing at once.
+  public static let messagesRefused: Notice.Kind = Notice.Kind("messagesRefused") { notice in
+    "\(notice.label) has accepted no messages from this member for 15 s: see that member's log for the reason"
   }
 }
 

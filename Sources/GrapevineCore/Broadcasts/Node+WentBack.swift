@@ -14,9 +14,15 @@ extension Node {
 }
 
 extension Notice.Kind {
-  /// Other members know a later state of this run, and drop its messages as duplicates. Leave, and create a new node.
+  /// This member's state was rolled back, for example because its virtual machine was restored from a
+  /// snapshot or cloned. It reuses sequence numbers, so other members drop its messages as duplicates.
+  ///
+  /// An agent restarts its node automatically. In your own program, leave the cluster and create a new node.
+  /// Messages sent since the rollback may be lost.
   public static let wentBack: Notice.Kind = Notice.Kind("wentBack") { _ in
-    "this member went back in time, as a virtual machine does that is reverted or cloned, so what it has sent since may be lost: "
-      + "it needs a new run, which an agent starts by itself"
+    """
+    this member went back in time, as when a virtual machine is restored from a snapshot or cloned, so the \
+    messages it has sent since may be lost: create a new node (an agent does this automatically)
+    """
   }
 }

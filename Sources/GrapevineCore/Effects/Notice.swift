@@ -57,7 +57,7 @@ public struct Notice: Sendable, Equatable, CustomStringConvertible {
   public var description: String { kind.text(self) }
 
   /// The member's name for display.
-  package var label: String { name ?? member.map { String($0.description.prefix(8)) } ?? "this node" }
+  package var label: String { name ?? member.map { String($0.description.prefix(8)) } ?? "this member" }
 
   /// Returns `count` with a noun in its number: `1 tuple`, `2 tuples`.
   func counted(_ noun: String) -> String { "\(count ?? 0) \(noun)\(count == 1 ? "" : "s")" }

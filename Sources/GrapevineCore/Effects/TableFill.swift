@@ -36,9 +36,14 @@ package struct FillWatch {
 }
 
 extension Notice.Kind {
-  /// The table `name` has reached `count` percent of its limit, and will refuse new entries at that limit.
-  public static let nearlyFull = Notice.Kind("nearlyFull") { notice in
-    "the limit '\(notice.name ?? "")' is \(notice.count ?? 0) % used, and new entries are refused at 100 %: "
-      + (notice.subject ?? "raise it")
+  /// The table `name`, such as `tuples` or `members`, has reached `count` percent of its limit. The warning
+  /// appears at 75 %, and new entries are refused at 100 %.
+  ///
+  /// Remove entries, or raise the limit that the message names.
+  public static let nearlyFull: Notice.Kind = Notice.Kind("nearlyFull") { notice in
+    """
+    the limit '\(notice.name ?? "")' is \(notice.count ?? 0) % used, and new entries are refused at 100 %: \
+    \(notice.subject ?? "raise it")
+    """
   }
 }

@@ -3,10 +3,15 @@
 // One indirect ACK may follow a lost datagram. So the node pings the member several times, and then asks the helper again.
 
 extension Notice.Kind {
-  /// `member` answers the probes of other members, and none of this node.
+  /// `member` responds to probes from other members, but not to probes from this member. Both members may
+  /// often be suspected of having failed.
+  ///
+  /// Open the gossip port for UDP between the two members, in both directions.
   public static let onlyIndirect: Notice.Kind = Notice.Kind("onlyIndirect") { notice in
-    "\(notice.label) answers only through other members, so both may be suspected often: check that the firewall lets UDP pass between "
-      + "this member and the other's gossip port, in both directions"
+    """
+    \(notice.label) is reachable only through other members, so it and this member may often be suspected: \
+    check that the firewall allows UDP between their gossip ports, in both directions
+    """
   }
 }
 

@@ -3,9 +3,15 @@
 // opened.
 
 extension Notice.Kind {
-  /// The address of a lost member belongs to a member of another cluster now.
-  public static let addressReused = Notice.Kind("addressReused") { notice in
-    "\(notice.label) was the address of a lost member, and a member of another cluster has it now: it is left alone"
+  /// The address `name` belonged to a member that became unreachable, and a member of a different cluster now
+  /// uses it. This member stops trying to reconnect to that address.
+  ///
+  /// No action is needed if addresses are reused on your network, as with containers.
+  public static let addressReused: Notice.Kind = Notice.Kind("addressReused") { notice in
+    """
+    \(notice.label) was the address of an unreachable member, and now belongs to a member of another \
+    cluster: this member no longer tries to reconnect to it
+    """
   }
 }
 

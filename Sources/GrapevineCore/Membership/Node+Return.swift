@@ -88,15 +88,23 @@ extension Membership {
 }
 
 extension Notice.Kind {
-  /// Contacts have not answered, so this node begins without them.
+  /// Seeds did not respond within the time set by `--serve-alone-after`, so this member starts without them.
+  ///
+  /// Check the seeds and the network. This member joins the seeds as soon as one responds.
   package static let beginsAlone: Notice.Kind = Notice.Kind("beginsAlone") { _ in
-    "contacts have not answered in the time of --serve-alone-after, so this member begins without them. It joins them as soon "
-      + "as one answers"
+    """
+    seeds did not respond within --serve-alone-after, so this member starts without them: it joins them as \
+    soon as one responds
+    """
   }
 
-  /// No contact has answered, so this node serves the tuples of its store.
+  /// No seed responded, so this member serves the tuples saved on its own disk. Those tuples may be stale.
+  ///
+  /// Check the seeds and the network. This member joins the cluster as soon as a seed responds.
   package static let servesAlone: Notice.Kind = Notice.Kind("servesAlone") { _ in
-    "no contact has answered, so this member serves the tuples of its store alone. They may be out of date: it joins the others "
-      + "as soon as one answers"
+    """
+    no seed responded, so this member serves its saved tuples alone: they may be stale. It joins the cluster \
+    as soon as a seed responds
+    """
   }
 }

@@ -111,8 +111,14 @@ struct SelfDoubt {
 }
 
 extension Notice.Kind {
-  /// Another member has declared this one failed, and has acted as if it were gone. The node refutes that by itself.
+  /// Another member declared this member failed, and may have taken over its entities and jobs. This member
+  /// announces automatically that it is alive.
+  ///
+  /// Look for a pause of this process, or a network partition.
   public static let declaredFailed: Notice.Kind = Notice.Kind("declaredFailed") { _ in
-    "other members have declared this member failed, and may have taken over its work: look for a pause or a partition"
+    """
+    other members have declared this member failed, and may have taken over its work: look for a process \
+    pause or a network partition
+    """
   }
 }

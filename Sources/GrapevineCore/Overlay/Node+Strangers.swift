@@ -1,46 +1,73 @@
 // Where a node and somebody else do not belong together, and people can set it right.
 
 extension Notice.Kind {
-  /// The address `name`, which this node asked for a link, belongs to a cluster with another name.
-  public static let otherCluster = Notice.Kind("otherCluster") { notice in
-    "\(notice.place) belongs to a cluster with another name: give both the same one (--cluster of "
-      + "agents), or this node another contact"
+  /// This member tried to connect to the address `name`, but the member there uses a different cluster name.
+  ///
+  /// Use the same cluster name (`--cluster`) on both members, or choose another seed.
+  public static let otherCluster: Notice.Kind = Notice.Kind("otherCluster") { notice in
+    """
+    \(notice.place) belongs to a cluster with another name: use the same cluster name (agents: --cluster) on \
+    both members, or choose another seed
+    """
   }
 
-  /// The member there has keys, and this node has none.
-  public static let keysNeeded = Notice.Kind("keysNeeded") { notice in
-    "\(notice.place) takes only members that have the keys of its cluster: give this node the key file"
+  /// The member at the address `name` requires encryption, and this member has no cluster keys.
+  ///
+  /// Start this member with the cluster's key file (`--keys`).
+  public static let keysNeeded: Notice.Kind = Notice.Kind("keysNeeded") { notice in
+    "\(notice.place) requires encryption, and this member has no keys: start it with the cluster's key file"
   }
 
-  /// The member there has other keys than this node.
-  public static let otherKeys = Notice.Kind("otherKeys") { notice in
-    "\(notice.place) has other keys than this node: give both the key file of one cluster"
+  /// The member at the address `name` encrypts with different cluster keys than this member.
+  ///
+  /// Use the same key file (`--keys`) on both members.
+  public static let otherKeys: Notice.Kind = Notice.Kind("otherKeys") { notice in
+    "\(notice.place) uses different keys than this member: use the same key file on both members"
   }
 
-  /// The member there has no keys, and this node has some.
-  public static let keysUnknown = Notice.Kind("keysUnknown") { notice in
-    "\(notice.place) uses no keys, and this node does: give both the key file, or none"
+  /// This member encrypts its traffic, and the member at the address `name` has no cluster keys.
+  ///
+  /// Use the key file (`--keys`) on both members, or on neither.
+  public static let keysUnknown: Notice.Kind = Notice.Kind("keysUnknown") { notice in
+    """
+    \(notice.place) does not use encryption, but this member does: use the key file on both members, or on \
+    neither
+    """
   }
 
-  /// The member there speaks another version of the protocol.
-  public static let otherVersion = Notice.Kind("otherVersion") { notice in
-    "\(notice.place) speaks another version of the protocol: bring both to the same release"
+  /// The member at the address `name` uses an incompatible version of the protocol.
+  ///
+  /// Run the same release on both members.
+  public static let otherVersion: Notice.Kind = Notice.Kind("otherVersion") { notice in
+    "\(notice.place) speaks another version of the protocol: run the same release on both members"
   }
 
-  /// Members of the cluster there sign their own records, and this node has no identity.
-  public static let identityNeeded = Notice.Kind("identityNeeded") { notice in
-    "\(notice.place) takes only members with an identity: give this node one, or it stays unknown there"
+  /// The cluster at the address `name` requires members to sign their membership records, and this member has
+  /// no signing identity. The cluster does not list this member.
+  ///
+  /// Configure an identity for this member.
+  public static let identityNeeded: Notice.Kind = Notice.Kind("identityNeeded") { notice in
+    """
+    \(notice.place) accepts only members with an identity: configure one for this member, or it will not be \
+    listed there
+    """
   }
 
-  /// The member there has no identity, and this node has one.
-  public static let identityMissing = Notice.Kind("identityMissing") { notice in
-    "\(notice.place) has no identity, so this node does not list it: give all members one, or none"
+  /// This member requires signed membership records, and the member at the address `name` has no signing
+  /// identity. This member does not list it.
+  ///
+  /// Configure an identity on all members, or on none.
+  public static let identityMissing: Notice.Kind = Notice.Kind("identityMissing") { notice in
+    """
+    \(notice.place) has no identity, so this member does not list it: configure an identity on all members, \
+    or on none
+    """
   }
 }
 
 extension Notice {
   /// The address as people know it.
-  var place: String { name ?? "a contact" }
+  var place: String { name ?? "a seed" }
 }
 
 extension StrangerReason {

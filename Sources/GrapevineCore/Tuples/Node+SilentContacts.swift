@@ -102,21 +102,32 @@ extension Notice {
   /// The silent contacts, as the subject of a sentence.
   fileprivate var silentContacts: String {
     let others = (count ?? 1) - 1
-    return (name.map { "the contact \($0)" } ?? "a contact without an address")
+    return (name.map { "the seed \($0)" } ?? "a seed without an address")
       + (others > 0 ? " and \(others) more" : "")
   }
 }
 
 extension Notice.Kind {
-  /// This node becomes ready although it has only met new members, and `count` contacts have not answered.
+  /// This member became ready after meeting only other new members, while `count` seeds did not respond.
+  /// Those seeds may hold the tuples of an existing cluster.
+  ///
+  /// This is normal when you bootstrap a cluster. To wait for all seeds instead, set `waitsForContacts`
+  /// (`--wait-for-contacts`).
   public static let contactsSilent: Notice.Kind = Notice.Kind("contactsSilent") { notice in
-    "this member begins a new cluster without \(notice.silentContacts), which may have the tuples of an older one. To wait for "
-      + "all contacts, set waitsForContacts (--wait-for-contacts of agents)"
+    """
+    this member is bootstrapping a new cluster without \(notice.silentContacts), which may hold the tuples \
+    of an existing cluster: to wait for all seeds, set waitsForContacts (agents: --wait-for-contacts)
+    """
   }
 
-  /// This node is not ready, because it has only met new members, and `count` contacts have not answered.
+  /// This member is not ready, because it has met only other new members, and is waiting for `count` seeds
+  /// that may hold the cluster's tuples.
+  ///
+  /// Start those seeds with the same cluster name and keys, or remove them from the list of seeds.
   public static let contactsAwaited: Notice.Kind = Notice.Kind("contactsAwaited") { notice in
-    "this member is not ready without \(notice.silentContacts), which may have the cluster's tuples: start it with the same "
-      + "cluster name and keys, or remove it from the contacts"
+    """
+    this member is not ready without \(notice.silentContacts), which may hold the cluster's tuples: start \
+    that seed with the same cluster name and keys, or remove it from the list of seeds
+    """
   }
 }

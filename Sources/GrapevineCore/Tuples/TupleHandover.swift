@@ -87,9 +87,16 @@ extension TupleMap {
 }
 
 extension Notice.Kind {
-  /// This node left before a neighbour had `count` of its tuples.
-  public static let tuplesNotHandedOver = Notice.Kind("tuplesNotHandedOver") { notice in
-    "\(notice.counted("tuple")) may be lost: this node left before a neighbour had all of them. With a store, start it "
-      + "again. If it had neighbours, raise tuples.handoverTimeout (--tuple-handover of agents)"
+  /// This member left the cluster before `count` of its tuples were replicated to a neighbour, so those
+  /// tuples may be lost.
+  ///
+  /// If the member saves its tuples to disk, start it again. If it was connected to other members, raise
+  /// `tuples.handoverTimeout` (`--tuple-handover`).
+  public static let tuplesNotHandedOver: Notice.Kind = Notice.Kind("tuplesNotHandedOver") { notice in
+    """
+    \(notice.counted("tuple")) may be lost: this member left before replication to a neighbour was complete. \
+    If it saves tuples to disk, start it again. If it had neighbours, raise tuples.handoverTimeout (agents: \
+    --tuple-handover)
+    """
   }
 }

@@ -54,15 +54,26 @@ struct TupleNotices {
 }
 
 extension Notice.Kind {
-  /// This node refuses a tuple whose value of `count` bytes is longer than `TupleRules.valueLimit`.
+  /// This member refused a tuple from another member, because its value of `count` bytes exceeds
+  /// `TupleRules.valueLimit`.
+  ///
+  /// Set the same `valueLimit` (`--value-limit`) on all members.
   public static let tupleTooLong: Notice.Kind = Notice.Kind("tupleTooLong") { notice in
-    "the tuple \(notice.subject ?? "of another member is too long"), so this member lacks that value: give all members the "
-      + "same valueLimit (--value-limit of agents)"
+    """
+    the tuple \(notice.subject ?? "of another member is too large"), so this member refused that value: set \
+    the same valueLimit (agents: --value-limit) on all members
+    """
   }
 
-  /// This node has dropped `count` tuples that were removed in the cluster so long ago that their tombstones are released.
+  /// This member dropped `count` tuples that the cluster had removed so long ago that their tombstones have
+  /// expired. This typically happens when a member returns after a long time offline.
+  ///
+  /// Usually no action is needed. A SQLite store saves the dropped tuples in a file next to it, such as
+  /// `tuples.sqlite.dropped`, and `grapevine tuples restore` restores them.
   public static let tuplesDropped: Notice.Kind = Notice.Kind("tuplesDropped") { notice in
-    "this member has dropped \(notice.counted("tuple")) that the cluster had removed earlier. With a store in SQLite, they are "
-      + "beside it, as in tuples.sqlite.dropped, and 'grapevine tuples restore' brings them back"
+    """
+    this member dropped \(notice.counted("tuple")) that the cluster had removed earlier: a SQLite store \
+    saves them in a file such as tuples.sqlite.dropped, and 'grapevine tuples restore' restores them
+    """
   }
 }

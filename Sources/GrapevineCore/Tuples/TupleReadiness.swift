@@ -126,16 +126,27 @@ extension TupleMap {
 }
 
 extension Notice.Kind {
-  /// This node's map is full, so it refuses tuples of other members.
-  public static let tuplesRefused = Notice.Kind("tuplesRefused") { notice in
-    "the map of tuples is full, so this member lacks tuples of others\(notice.subject.map { ", first " + $0 } ?? ""): give all members the same limits "
-      + "(--tuple-limit, --tuple-bytes and --memory of agents)"
+  /// This member's key-value map is full, so it refuses tuples from other members, and its copy of the map is
+  /// incomplete.
+  ///
+  /// Set the same limits on all members: `--tuple-limit`, `--tuple-bytes` and `--memory`.
+  public static let tuplesRefused: Notice.Kind = Notice.Kind("tuplesRefused") { notice in
+    """
+    the map of tuples is full, so this member is refusing tuples from other \
+    members\(notice.subject.map { ", first " + $0 } ?? ""): set the same limits on all members (agents: \
+    --tuple-limit, --tuple-bytes and --memory)
+    """
   }
 
-  /// This node is ready without `count` tuples, because no neighbour has them any more.
-  public static let tuplesMissing = Notice.Kind("tuplesMissing") { notice in
-    "this member is ready without \(counted(notice.count ?? 0, "tuple")) that a neighbour had announced and no "
-      + "neighbour has now: start the member that had them, or restore a backup"
+  /// This member became ready without `count` tuples. A neighbour had announced them, but no current
+  /// neighbour stores them.
+  ///
+  /// Start the member that stored the tuples, or restore a backup.
+  public static let tuplesMissing: Notice.Kind = Notice.Kind("tuplesMissing") { notice in
+    """
+    this member is ready without \(counted(notice.count ?? 0, "tuple")) that a neighbour announced but no \
+    current neighbour stores: start the member that stored them, or restore a backup
+    """
   }
 }
 

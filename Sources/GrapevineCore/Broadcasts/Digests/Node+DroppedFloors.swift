@@ -1,10 +1,17 @@
 // Senders that neighbours have forgotten: no gap can name them all, so a notice stands for them.
 
 extension Notice.Kind {
-  /// Neighbours have forgotten senders whose messages this node has missed. No gap event names those messages.
+  /// While this member was offline, more members published than its neighbours can track. It may have lost
+  /// messages from the forgotten publishers, and no gap event reports those messages.
+  ///
+  /// Reload any state that you derive from messages. To prevent this, restart publishers less often, or raise
+  /// `streamCapacity`.
   public static let sendersForgotten: Notice.Kind = Notice.Kind("sendersForgotten") { _ in
-    "messages of unknown senders may be lost: more members have sent while this node was away than its neighbours remember. "
-      + "Reload what depends on messages, and keep senders running or raise streamCapacity"
+    """
+    messages from unknown senders may be lost: while this member was offline, more members sent messages \
+    than its neighbours can track. Reload any state derived from messages, and restart senders less often or \
+    raise streamCapacity
+    """
   }
 }
 

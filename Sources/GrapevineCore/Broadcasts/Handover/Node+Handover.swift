@@ -121,9 +121,14 @@ extension Broadcasts {
 }
 
 extension Notice.Kind {
-  /// This node left before a member that stays confirmed `count` reliable messages.
-  public static let messagesNotHandedOver = Notice.Kind("messagesNotHandedOver") { notice in
-    "\(notice.counted("message")) may be lost: this node left without a confirmation from a member that stays. Check the "
-      + "network, and that other members run"
+  /// This member left the cluster before any remaining member had confirmed `count` of its reliable messages,
+  /// so those messages may be lost.
+  ///
+  /// Check the network, and check that other members are running. Send the messages again if they matter.
+  public static let messagesNotHandedOver: Notice.Kind = Notice.Kind("messagesNotHandedOver") { notice in
+    """
+    \(notice.counted("message")) may be lost: this member left before any remaining member confirmed \
+    receipt. Check the network, and that other members are running
+    """
   }
 }

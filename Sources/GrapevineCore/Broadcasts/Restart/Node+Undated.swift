@@ -31,9 +31,15 @@ extension Node {
 }
 
 extension Notice.Kind {
-  /// Messages of unknown age count as history, although they may have been sent after this member joined.
+  /// Another member retained messages across a reboot, so their age is unknown. This member treats them as
+  /// history, although some may have been sent after it joined.
+  ///
+  /// Reload any state that you derive from messages. To prevent this, run this member with a data directory.
   public static let messagesUndated: Notice.Kind = Notice.Kind("messagesUndated") { _ in
-    "messages that a member has kept over a reboot count as history, because their age is unknown. Some may be new to this member: "
-      + "reload what depends on messages, and give this member a data directory"
+    """
+    messages that another member retained across a reboot are treated as history, because their age is \
+    unknown: some may be new to this member. Reload any state derived from messages, and run this member \
+    with a data directory
+    """
   }
 }

@@ -144,15 +144,26 @@ extension Node {
 }
 
 extension Notice.Kind {
-  /// `member` receives or reads messages more slowly than they are sent, so senders will wait for it.
+  /// `member` is a slow consumer: it receives or reads messages more slowly than they are published. Back
+  /// pressure slows the publishers down to its speed.
+  ///
+  /// Speed up its reader or its network link. To stop waiting for slow consumers, set `slowMemberLimit`
+  /// (`--leave-slow-after`) on all members.
   public static let slowMember: Notice.Kind = Notice.Kind("slowMember") { notice in
-    "\(notice.label) is too slow for the messages of the others, and senders wait for it. Speed up its reader or its link, "
-      + "or give all members a slowMemberLimit (--leave-slow-after)"
+    """
+    \(notice.label) is a slow consumer, and senders are waiting for it: speed up its reader or its network \
+    link, or set slowMemberLimit (--leave-slow-after) on all members
+    """
   }
 
-  /// `member` has been slow for `Configuration.slowMemberLimit`, and senders no longer wait for it.
+  /// `member` has been a slow consumer for `Configuration.slowMemberLimit`, so publishers no longer wait for
+  /// it. It reports gaps unless it catches up from the retained messages.
+  ///
+  /// Speed up its reader or its network link.
   public static let memberLeftBehind: Notice.Kind = Notice.Kind("memberLeftBehind") { notice in
-    "\(notice.label) is too slow for the messages of the others, and is left behind: it has gaps unless it catches up "
-      + "from the kept messages. Speed up its reader or its link"
+    """
+    \(notice.label) is a slow consumer and is left behind, so senders no longer wait for it: it loses \
+    messages unless it catches up while they are retained. Speed up its reader or its network link
+    """
   }
 }

@@ -66,14 +66,22 @@ extension Node {
 }
 
 extension Notice.Kind {
-  /// A member is not listed, because its name belongs to another identity. Without a `member`, it is this node.
+  private static let identityRemedy: String =
+    "restore its identity file, or stop it, run 'grapevine forget NAME' on another member, and start it again"
+
+  /// `member` is excluded from the member list, because its name is already known with a different signing
+  /// identity. If `member` is absent, the excluded member is this one.
+  ///
+  /// Restore the member's identity file. If the file is lost, stop the member, run `grapevine forget NAME` on
+  /// another member, and start it again.
   public static let identityConflict: Notice.Kind = Notice.Kind("identityConflict") { notice in
-    let subject =
-      notice.member == nil
-      ? "others do not list this member, because they know its name"
-      : "\(notice.label) is not listed, because its name is known"
-    return
-      "\(subject) with another identity: restore its identity file, or stop it, run 'grapevine forget NAME' on another member, "
-      + "and start it again"
+    if notice.member == nil {
+      """
+      other members do not list this member, because they know its name with another identity: \
+      \(identityRemedy)
+      """
+    } else {
+      "\(notice.label) is not listed, because its name is known with another identity: \(identityRemedy)"
+    }
   }
 }

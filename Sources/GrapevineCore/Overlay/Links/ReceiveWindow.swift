@@ -107,9 +107,15 @@ struct ReceiveWindow {
 }
 
 extension Notice.Kind {
-  /// A neighbour would send faster if this node's receive buffer were larger. A run reports that once.
+  /// A neighbour could send faster if this member's socket receive buffer were larger. This is reported once
+  /// after each start.
+  ///
+  /// On Linux, raise `net.core.rmem_max`. If `receiveBufferBytes` (4 MiB by default) is the smaller of the
+  /// two, raise that setting. Then restart this member.
   public static let receiveBufferLimits: Notice.Kind = Notice.Kind("receiveBufferLimits") { notice in
-    "the receive buffer limits how fast \(notice.place) can send to this member. Raise net.core.rmem_max on Linux, or "
-      + "receiveBufferBytes (4194304 by default) if that is the lesser, and restart this member"
+    """
+    the receive buffer limits how fast \(notice.place) can send to this member: raise net.core.rmem_max on \
+    Linux, or receiveBufferBytes (4194304 by default) if that is smaller, and restart this member
+    """
   }
 }

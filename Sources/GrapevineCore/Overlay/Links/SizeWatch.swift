@@ -53,9 +53,14 @@ struct SizeWatch: BitwiseCopyable {
 }
 
 extension Notice.Kind {
-  /// The path to a neighbour drops long datagrams, and passes short ones. `count` is a length in bytes that it drops.
+  /// The network path to a neighbour passes small datagrams but drops large ones, which indicates a small
+  /// MTU. `count` is a size in bytes that is dropped.
+  ///
+  /// Raise the MTU of the path, or set a smaller `datagramLimit` (`--datagram-size`) on all members.
   public static let datagramsTooLong: Notice.Kind = Notice.Kind("datagramsTooLong") { notice in
-    "datagrams of \(notice.count ?? 0) bytes do not reach \(notice.place), but short ones do. Raise the MTU of that path, "
-      + "or give all members a smaller datagramLimit (--datagram-size)"
+    """
+    datagrams of \(notice.count ?? 0) bytes do not reach \(notice.place), but smaller ones do: raise the MTU \
+    of that path, or set a smaller datagramLimit (--datagram-size) on all members
+    """
   }
 }

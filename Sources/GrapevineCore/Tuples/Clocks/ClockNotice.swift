@@ -1,25 +1,47 @@
 // Notices about wrong clocks.
 
 extension Notice.Kind {
-  /// A clock is ahead by `amount`: that of `member`, whose tuples are refused here, or this node's own.
-  public static let clockAhead = Notice.Kind("clockAhead") { notice in
-    notice.member == nil
-      ? "this node's clock is \(notice.amountText) ahead of its neighbours' clocks: tuples may wait until it is "
-        + "set right"
-      : "the clock of \(notice.label) is \(notice.amountText) ahead of this one's: its tuples are accepted here once both agree"
+  /// The clock of `member` is ahead by `amount`, so this member refuses its tuples until the clocks agree. If
+  /// `member` is absent, this member's own clock is ahead.
+  ///
+  /// Correct the clock, for example with NTP. `--clock-skew` sets how much difference is tolerated.
+  public static let clockAhead: Notice.Kind = Notice.Kind("clockAhead") { notice in
+    if notice.member == nil {
+      """
+      this member's clock is \(notice.amountText) ahead of its neighbours' clocks: tuples may not replicate \
+      until you correct it
+      """
+    } else {
+      """
+      the clock of \(notice.label) is \(notice.amountText) ahead of this member's clock: its tuples are \
+      refused here until the clocks agree
+      """
+    }
   }
 
-  /// A clock is behind by `amount`: that of `member`, which refuses the tuples of others, or this node's own.
-  public static let clockBehind = Notice.Kind("clockBehind") { notice in
-    notice.member == nil
-      ? "this node's clock is \(notice.amountText) behind its neighbours' clocks: tuples may wait until it is "
-        + "set right"
-      : "the clock of \(notice.label) is \(notice.amountText) behind this one's: tuples of others are accepted there once both agree"
+  /// The clock of `member` is behind by `amount`, so that member refuses new tuples until the clocks agree.
+  /// If `member` is absent, this member's own clock is behind.
+  ///
+  /// Correct the clock, for example with NTP. `--clock-skew` sets how much difference is tolerated.
+  public static let clockBehind: Notice.Kind = Notice.Kind("clockBehind") { notice in
+    if notice.member == nil {
+      """
+      this member's clock is \(notice.amountText) behind its neighbours' clocks: tuples may not replicate \
+      until you correct it
+      """
+    } else {
+      """
+      the clock of \(notice.label) is \(notice.amountText) behind this member's clock: it refuses other \
+      members' tuples until the clocks agree
+      """
+    }
   }
 
-  /// This node's clock was wrong and agrees with its neighbours' clocks again.
-  public static let clockRight = Notice.Kind("clockRight") { _ in
-    "this node's clock agrees with its neighbours' clocks again"
+  /// This member's clock was wrong, and now agrees with its neighbours' clocks again.
+  ///
+  /// No action is needed.
+  public static let clockRight: Notice.Kind = Notice.Kind("clockRight") { _ in
+    "this member's clock agrees with its neighbours' clocks again"
   }
 }
 
