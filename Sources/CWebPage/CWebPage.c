@@ -163,31 +163,6 @@ static const gv_page_file files[] = {
     {"wrong.js", wrong_js, sizeof wrong_js},
 };
 
-// Sources whose comments say what counters count. Metrics tell it in the same words.
-static const unsigned char node_counters[] = {
-#embed "../GrapevineCore/Effects/Counters.swift"
-};
-static const unsigned char program_counters[] = {
-#embed "../Grapevine/Node/GossipNode.swift"
-};
-static const unsigned char transport_counters[] = {
-#embed "../GrapevineTransport/DatagramTransport.swift"
-};
-static const unsigned char stream_counters[] = {
-#embed "../GrapevineTransport/Streams/StreamCounters.swift"
-};
-static const unsigned char sealing_counters[] = {
-#embed "../GrapevineTransport/DatagramLayer.swift"
-};
-
-const gv_page_file gv_counter_sources[] = {
-    {"", node_counters, sizeof node_counters},
-    {"", program_counters, sizeof program_counters},
-    {"transport.", transport_counters, sizeof transport_counters},
-    {"streams.", stream_counters, sizeof stream_counters},
-    {"sealing.", sealing_counters, sizeof sealing_counters},
-};
-
 const gv_page_file *gv_page_find(const char *name) {
   for (size_t index = 0; index < sizeof files / sizeof files[0]; index++) {
     if (strcmp(files[index].name, name) == 0) return &files[index];

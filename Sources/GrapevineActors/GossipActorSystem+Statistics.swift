@@ -3,17 +3,18 @@
 extension GossipActorSystem {
   /// The counters of the calls in one direction. A watch counts as a call.
   public struct CallCounters: Sendable, Equatable {
-    /// Calls that were accepted, in total.
+    /// Calls that were accepted. A watch counts as a call.
     public var started: UInt64 = 0
-    /// Calls refused because of `callLimit` or `byteLimit`.
+    /// Calls refused because `callLimit` or `byteLimit` was reached.
     public var refused: UInt64 = 0
-    /// Calls cancelled before their reply. Incoming calls are also cancelled when their caller times out or is gone.
+    /// Calls cancelled before their reply. An incoming call is also cancelled when its caller times out or is
+    /// gone.
     public var cancelled: UInt64 = 0
-    /// Calls that ended with an error of the system, such as a timeout or an unknown function.
+    /// Calls that ended with a system error, such as a timeout or an unknown function.
     public var failed: UInt64 = 0
-    /// Calls in progress.
+    /// Calls currently in progress.
     public var pending = 0
-    /// The bytes that count towards `byteLimit`.
+    /// Bytes of the calls in progress, which count towards `byteLimit`.
     public var pendingBytes = 0
   }
 
@@ -23,21 +24,23 @@ extension GossipActorSystem {
     public var outgoing = CallCounters()
     /// The calls to this system's actors.
     public var incoming = CallCounters()
-    /// The bytes of calls and replies sent.
+    /// Total size of the actor calls and replies sent.
     public var bytesSent: UInt64 = 0
-    /// The bytes of calls and replies received.
+    /// Total size of the actor calls and replies received.
     public var bytesReceived: UInt64 = 0
-    /// Messages dropped: malformed ones, calls that arrived after they had failed, and replies that could not be sent.
+    /// Actor messages dropped: malformed messages, calls that arrived after they had failed, and replies that
+    /// could not be sent.
     public var messagesDropped: UInt64 = 0
-    /// The actors that live in this system.
+    /// Actors that currently live in this actor system.
     public var actors = 0
-    /// The names that they are published under.
+    /// Names under which actors of this actor system are published.
     public var publications = 0
-    /// The entities among the actors.
+    /// Entities currently running in this actor system.
     public var entities: Int = 0
-    /// The due alarms of this member's keys, as last read from the stores: running, waiting for their turn, or waiting for a retry.
+    /// Alarms of this member's entities that are due, as last read from the stores: running, queued, or
+    /// waiting for a retry.
     public var dueAlarms: Int = 0
-    /// For how long the oldest of these alarms has been due.
+    /// How long the oldest due alarm has been due. A rise means that alarms are failing or not keeping up.
     public var oldestAlarmAge: Duration = .zero
   }
 }

@@ -34,37 +34,42 @@ package protocol ReplayGuard: DatagramTransport {
 
 /// Counters of a layer that seals datagrams.
 public struct LayerCounters: Equatable, Sendable {
-  /// Datagrams sealed.
+  /// Outgoing datagrams that were encrypted.
   public var sealed: UInt64 = 0
-  /// Datagrams that could not be sealed, and were not sent.
+  /// Outgoing datagrams dropped because they could not be encrypted.
   public var sealFailures: UInt64 = 0
-  /// Sealed datagrams opened.
+  /// Incoming datagrams that were decrypted and authenticated.
   public var opened: UInt64 = 0
-  /// Plain datagrams accepted.
+  /// Unencrypted datagrams that were accepted.
   public var plain: UInt64 = 0
-  /// Datagrams dropped: cut short by the transport.
+  /// Datagrams dropped because the transport had truncated them.
   public var refusedTruncated: UInt64 = 0
-  /// Datagrams dropped: empty, too short, or of no known form.
+  /// Datagrams dropped because they were empty, too short or in an unknown format.
   public var refusedMalformed: UInt64 = 0
-  /// Datagrams dropped: plain, where only sealed ones are accepted.
+  /// Unencrypted datagrams dropped because encryption is required. The sender has no keys, or is at an
+  /// earlier step of `--plaintext`.
   public var refusedPlain: UInt64 = 0
-  /// Datagrams dropped: sealed, where only plain ones are accepted.
+  /// Encrypted datagrams dropped because this member accepts only unencrypted traffic.
   public var refusedSealed: UInt64 = 0
-  /// Datagrams dropped: sealed with a key that this member does not have.
+  /// Datagrams dropped because they were encrypted with an unknown key. The cause is another cluster, a
+  /// member that missed a key rotation, or an attack.
   public var refusedUnknownKey: UInt64 = 0
-  /// Datagrams dropped: changed or forged.
+  /// Datagrams dropped because they failed authentication. The cause is another cluster, a member that missed
+  /// a key rotation, or an attack.
   public var refusedForged: UInt64 = 0
-  /// Datagrams dropped: received before.
+  /// Datagrams dropped because they had been received before: the network duplicated them, or they were
+  /// replayed.
   public var refusedReplayed: UInt64 = 0
-  /// Datagrams dropped: so late that they may be repetitions.
+  /// Datagrams dropped because they arrived too late to rule out a replay.
   public var refusedTooOld: UInt64 = 0
-  /// Datagrams dropped: this member's own.
+  /// Datagrams dropped because this member had sent them itself.
   public var refusedOwn: UInt64 = 0
-  /// Datagrams dropped: no room to remember their sender.
+  /// Datagrams dropped because the replay protection table had no room for their sender.
   public var refusedSenders: UInt64 = 0
-  /// Datagrams dropped: their sender may be a forgotten run, and has not answered a fresh question yet.
+  /// Datagrams dropped because their sender had not yet answered a challenge against replays. Once the replay
+  /// protection table has been full, a few are normal whenever a member starts; many indicate replays.
   public var refusedUnproven: UInt64 = 0
-  /// Runs of other members that were forgotten to make room.
+  /// Process instances of other members evicted from the replay protection table to make room.
   public var runsForgotten: UInt64 = 0
 
   /// Creates counters that are all 0.

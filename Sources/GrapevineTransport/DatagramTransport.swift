@@ -101,30 +101,32 @@ package protocol TrainTransport: DatagramTransport {
 /// - ``StreamCounters``
 /// - ``LayerCounters``
 public struct TransportCounters: Equatable, Sendable {
-  /// Datagrams that the system accepted; the network may still lose them.
+  /// Datagrams that the operating system accepted for sending. The network may still lose them.
   public var datagramsSent = 0
-  /// Bytes of datagrams that the system accepted, without the headers of UDP and IP.
+  /// Total size of the datagrams that the operating system accepted, excluding UDP and IP headers.
   public var bytesSent = 0
-  /// Datagrams received, truncated ones included.
+  /// Datagrams read from the network, including truncated datagrams.
   public var datagramsReceived = 0
-  /// Bytes received, without headers; truncated datagrams count as 0.
+  /// Total size of the datagrams read from the network, excluding headers and truncated datagrams.
   public var bytesReceived = 0
-  /// Datagrams that the system refused to send: no route, a forbidden or impossible address, too long.
+  /// Datagrams that the operating system refused to send, because of a missing route, a forbidden or invalid
+  /// address, or their size.
   public var sendFailures = 0
   /// The system's error number for the last of them; 0 when there was none, and for streams.
   public var lastSendError: Int32 = 0
-  /// Times that a send stopped early because the system's buffer was full.
+  /// Times sending had to pause because the socket's send buffer was full.
   public var sendsBlocked = 0
-  /// System calls made to send.
+  /// System calls made to send datagrams. One call can send several.
   public var systemCallsSend = 0
-  /// System calls made to receive.
+  /// System calls made to receive datagrams. One call can receive several.
   public var systemCallsReceive = 0
-  /// Errors while receiving, such as a peer's "port unreachable"; none of them stops the transport.
+  /// Errors reported while receiving, such as an ICMP port unreachable from a peer. They do not stop the
+  /// transport.
   public var receiveErrors = 0
-  /// Datagrams lost because the receive queue was full; 0 where the system does not report it (before Linux
-  /// 4.12).
+  /// Datagrams that the kernel dropped because the socket's receive buffer was full. If this rises, raise
+  /// `net.core.rmem_max`. Always 0 where the system does not report it, as before Linux 4.12.
   public var receiveDrops = 0
-  /// Datagrams received that were longer than the transport receives.
+  /// Received datagrams that were larger than the transport's maximum size.
   public var truncated = 0
   /// Counters of a layer around the transport; nil without one.
   public var layer: LayerCounters?

@@ -113,7 +113,6 @@ final class AgentFeed {
   func metrics(_ format: OpenMetrics.Format) -> PreparedAnswer {
     if let answer = metrics[format] { return answer }
     var writer = OpenMetrics()
-    writer.meanings = CounterMeanings.all
     writer.addState(state)
     writer.addCounters(counters)
     writer.addRoundTrips(roundTrips)

@@ -15,7 +15,4 @@ typedef struct {
 /// The file of a name; NULL when there is none.
 const gv_page_file *gv_page_find(const char *name);
 
-/// The sources that declare counters, each with what stands before their names in metrics.
-extern const gv_page_file gv_counter_sources[5];
-
 #endif

@@ -25,9 +25,7 @@ extension OpenMetrics {
     }
     samples.append(("_bucket{le=\"+Inf\"}", "\(trips.count)"))
     samples += [("_sum", "\(trips.seconds)"), ("_count", "\(trips.count)")]
-    add(
-      "round_trip_seconds", "histogram", "Round trips to neighbours, each counted when it has changed.",
-      samples)
+    add("round_trip_seconds", "histogram", samples)
   }
 
   /// Returns all numbers of an object and its nested objects, except times, with their paths and sorted by

@@ -1,240 +1,295 @@
 // The counters of a node.
+//
+// Each comment is also the help text of a metric and a row of Docs/metrics.md, and each mark is a heading
+// there. Run `make reference` after you change either.
 
-/// Counts since the node was created; they wrap around and are never reset.
+/// What the protocol has counted since the node was created. Counters wrap around and are never reset.
 public struct Counters: Sendable, Equatable {
-  /// Datagrams passed to the driver to send.
+  // MARK: Traffic
+
+  /// Datagrams that the protocol passed to the transport for sending.
   public var datagramsSent: UInt64 = 0
-  /// Bytes of datagrams passed to the driver to send.
+  /// Total size of the datagrams that the protocol passed to the transport, before encryption.
   public var bytesSent: UInt64 = 0
-  /// Datagrams received from the driver.
+  /// Datagrams that the transport passed to the protocol.
   public var datagramsReceived: UInt64 = 0
-  /// Bytes of datagrams received from the driver.
+  /// Total size of the datagrams that the transport passed to the protocol, after decryption.
   public var bytesReceived: UInt64 = 0
-  /// Bytes of large messages and tuples that were sent compressed, before compression.
+  /// Original size of the large messages and tuples that were sent compressed.
   public var bytesBeforeCompression: UInt64 = 0
-  /// The same bytes after compression, as they were sent.
+  /// Compressed size of the large messages and tuples that were sent compressed.
   public var bytesAfterCompression: UInt64 = 0
 
-  /// Messages of our own that were broadcast.
+  // MARK: Broadcast messages
+
+  /// Messages that this member broadcast, including internal messages such as tuple updates.
   public var broadcasts: UInt64 = 0
-  /// Messages delivered to the application.
+  /// Broadcast messages delivered to the application.
   public var deliveries: UInt64 = 0
-  /// Copies of messages sent, pushed or repaired.
+  /// Copies of broadcast messages sent to neighbours, including forwarded and retransmitted messages.
   public var copiesSent: UInt64 = 0
-  /// Copies of messages received, wanted or not.
+  /// Copies of broadcast messages received from neighbours, including duplicates.
   public var copiesReceived: UInt64 = 0
-  /// Copies received of messages that were already here, or had been abandoned.
+  /// Copies received of messages that had already arrived or had been reported as lost. A few are normal
+  /// after membership changes, and three to four per message with the `eager` strategy.
   public var duplicates: UInt64 = 0
-  /// Copies deferred because a table or the application had no room; they are requested again.
+  /// Received copies set aside because a table or the application had no room; they are requested again. A
+  /// rise means that the application or a neighbour is not keeping up.
   public var deferred: UInt64 = 0
-  /// Messages sent because a neighbour requested them.
+  /// Messages retransmitted at a neighbour's request. A rise indicates packet loss.
   public var repairs: UInt64 = 0
-  /// Requests for missing messages sent.
+  /// Requests sent for the retransmission of missing messages. A rise indicates packet loss.
   public var requestsSent: UInt64 = 0
-  /// Links pruned from the broadcast tree because they carried duplicates.
+  /// Links removed from the broadcast tree because they carried duplicates. Rises when members join, leave or
+  /// lose packets.
   public var prunesSent: UInt64 = 0
-  /// Links grafted onto the broadcast tree because messages were missing or arrived over a long path.
+  /// Links added to the broadcast tree because messages were missing or took a long path. Rises when members
+  /// join, leave or lose packets.
   public var graftsSent: UInt64 = 0
-  /// Rumour mongering: pull requests sent.
+  /// Pull requests sent to other members, when broadcasting by rumour mongering.
   public var rumourQuestions: UInt64 = 0
-  /// Rumour mongering: rumours evicted early, to make room for newer ones.
+  /// Rumours evicted early to make room for newer ones, when broadcasting by rumour mongering.
   public var rumoursDisplaced: UInt64 = 0
-  /// Urgent messages sent at normal priority, because there were too many at a time.
+  /// Urgent messages handled at normal priority, because too many were urgent at once.
   public var urgentCrowded: UInt64 = 0
-  /// Messages abandoned and reported as gaps.
+  /// Messages that this member stopped waiting for and reported as gaps. Any rise means that messages were
+  /// lost.
   public var messagesLost: UInt64 = 0
-  /// Messages held back until their dependencies were delivered.
+  /// Ordered messages that had to wait for earlier messages before delivery.
   public var heldBack: UInt64 = 0
-  /// Held-back messages released with dependencies missing: see `Event.orderGap`.
+  /// Ordered messages delivered although an earlier message was still missing. Each is reported as an
+  /// `orderGap` event.
   public var orderGaps: UInt64 = 0
-  /// Causal messages with dependencies that were discarded before this node joined: see `Event.orderGap`.
+  /// Causally ordered messages that depend on messages discarded before this member joined. A few are normal.
   public var orderForgotten: UInt64 = 0
-  /// Messages of topics that this node is not subscribed to.
+  /// Messages received for topics that this member does not subscribe to.
   public var messagesUnwanted: UInt64 = 0
-  /// Bytes of ordering headers in messages broadcast here: the bytes before the body, without the topic.
+  /// Bytes of ordering headers in the messages that this member published, excluding topic and body.
   public var orderBytesSent: UInt64 = 0
 
-  /// Datagrams dropped: shorter than a header or of an unknown form.
+  // MARK: Dropped datagrams
+
+  /// Datagrams dropped because they were shorter than a header or in an unknown format. A rise suggests that
+  /// another program is sending to this port.
   public var droppedMalformed: UInt64 = 0
-  /// Datagrams dropped: longer than any datagram of ours.
+  /// Datagrams dropped because they exceeded the datagram size limit. Another program may be sending to this
+  /// port, or a member uses a larger `datagramLimit`.
   public var droppedOversized: UInt64 = 0
-  /// Datagrams dropped: damaged, forged, or of another cluster.
+  /// Datagrams dropped because of a wrong checksum: they were corrupted or forged, or the sender uses a
+  /// different cluster name.
   public var droppedChecksum: UInt64 = 0
-  /// Datagrams dropped: a link frame from an address without a link.
+  /// Datagrams dropped because they belong to a link that does not exist here, usually one that has just
+  /// closed. A few are normal.
   public var droppedUnlinked: UInt64 = 0
-  /// Messages dropped: truncated, with numbers out of range, or of unknown kind.
+  /// Protocol messages dropped because they were truncated, out of range or of an unknown kind. A rise
+  /// suggests that another program is sending to this port.
   public var droppedInvalid: UInt64 = 0
-  /// Handshake messages dropped: an unsolicited reply, or a cookie that is not ours.
+  /// Handshake messages dropped because they were unsolicited or carried an invalid cookie.
   public var droppedUnproven: UInt64 = 0
-  /// Handshake messages dropped: sent by ourselves.
+  /// Handshake messages dropped because this member had sent them to itself.
   public var droppedOwn: UInt64 = 0
-  /// Messages dropped: no room for another stream.
+  /// Messages dropped because this member was already tracking the maximum number of publishers. If this
+  /// rises, raise `streamCapacity`.
   public var droppedStreams: UInt64 = 0
-  /// Answers not sent because the driver's buffer was full.
+  /// Protocol replies not sent because the send buffer was full.
   public var droppedAnswers: UInt64 = 0
-  /// Streams evicted to make room for others.
+  /// Idle message streams evicted to make room for new publishers; see `streamCapacity`.
   public var streamsForgotten: UInt64 = 0
 
-  /// SCAMP: subscriptions kept, each an arc from this node.
+  // MARK: Overlay
+
+  /// SCAMP overlay: join requests (subscriptions) accepted, each of which creates a link from this member.
   public var subscriptionsKept: UInt64 = 0
-  /// SCAMP: copies of subscriptions forwarded to members of the partial view.
+  /// SCAMP overlay: copies of join requests forwarded to neighbours.
   public var subscriptionsForwarded: UInt64 = 0
-  /// SCAMP: subscriptions that found no free link slot here and were forwarded.
+  /// SCAMP overlay: join requests forwarded because this member had no room for another link.
   public var subscriptionsTurnedAway: UInt64 = 0
-  /// SCAMP: copies of subscriptions dropped: too many hops, nobody to forward to, or never confirmed.
+  /// SCAMP overlay: copies of join requests dropped after too many hops, with no neighbour to forward to, or
+  /// without a confirmation.
   public var subscriptionsDropped: UInt64 = 0
-  /// SCAMP: steps of subscriptions on the way to a random contact.
+  /// SCAMP overlay: hops of join requests on their random walk to a first member.
   public var indirectSteps: UInt64 = 0
-  /// Messages of an overlay dropped: more than a neighbour may send, or members may subscribe here.
+  /// Protocol requests dropped because a member sent more than its rate limit allows, or this member had no
+  /// room for them.
   public var droppedExcess: UInt64 = 0
 
-  /// SWIM: probes sent, one each period.
+  // MARK: Membership and failure detection
+
+  /// Failure detection probes sent, one in each probe interval.
   public var probes: UInt64 = 0
-  /// SWIM: probes with neither a direct nor an indirect acknowledgement. Each raises a suspicion, unless this
-  /// node has reason to doubt its own health.
+  /// Probes that received neither a direct nor an indirect acknowledgement. Each starts a suspicion, unless
+  /// this member doubts its own health.
   public var probesFailed: UInt64 = 0
-  /// SWIM: requests for an indirect probe sent.
+  /// Requests asking another member to probe a member that did not respond directly. A rise indicates packet
+  /// loss, a firewall or a failed member.
   public var indirectProbes: UInt64 = 0
-  /// Lifeguard: negative acknowledgements sent, because a probe on behalf of another member was not answered
-  /// either.
+  /// Negative acknowledgements sent because a probe on behalf of another member received no response.
   public var nacksSent: UInt64 = 0
-  /// SWIM: suspicions raised here.
+  /// Times this member began to suspect that another member had failed. Frequent suspicions indicate packet
+  /// loss, overload or a firewall.
   public var suspicions: UInt64 = 0
-  /// SWIM: members declared failed because a suspicion, raised here or elsewhere, timed out here.
+  /// Members that this member declared failed because a suspicion, raised by any member, timed out.
   public var failuresDeclared: UInt64 = 0
-  /// Times this node had to announce that it is alive.
+  /// Times this member had to announce that it is alive, because another member suspected it or declared it
+  /// failed.
   public var refutations: UInt64 = 0
-  /// Verdicts discarded because this node had been paused, or received nothing from anybody.
+  /// Failure verdicts discarded because this member had itself been paused, or was receiving nothing from any
+  /// member.
   public var verdictsDiscarded: UInt64 = 0
-  /// Membership updates sent.
+  /// Membership updates sent to other members.
   public var newsSent: UInt64 = 0
-  /// Bytes of membership updates sent.
+  /// Total size of the membership updates sent to other members.
   public var newsBytesSent: UInt64 = 0
-  /// Membership updates received, known ones and new ones.
+  /// Membership updates received, including updates that were already known.
   public var newsReceived: UInt64 = 0
-  /// Membership updates dropped: incarnations too far ahead of the known one.
+  /// Membership updates dropped because their incarnation number was implausibly far ahead.
   public var newsIncredible: UInt64 = 0
-  /// Signed facts about members that were valid and new.
+  /// Signed membership records that were new and had a valid signature.
   public var factsVerified: UInt64 = 0
-  /// Facts about members rejected: a required signature is missing, invalid, or made with another member's
-  /// key.
+  /// Membership records rejected because a required signature was missing, invalid, or made with another
+  /// member's key.
   public var factsRefused: UInt64 = 0
-  /// Signed facts dropped unverified: there was no room for them, or their source sent too many invalid ones.
+  /// Signed membership records dropped without verification, because the queue was full or their source had
+  /// sent too many invalid records.
   public var factsDropped: UInt64 = 0
-  /// Times a link was so far behind that some membership updates were not sent on it.
+  /// Times a link fell so far behind that some membership updates were not sent on it.
   public var newsSkipped: UInt64 = 0
-  /// Times the table of members was compared with a neighbour's that differed.
+  /// Times this member synchronized its member list with a neighbour whose list differed.
   public var syncs: UInt64 = 0
-  /// Members not listed: the table was full of living ones.
+  /// Members not added to the member list because it was full of live members. If this rises, raise
+  /// `membership.capacity`.
   public var membersRefused: UInt64 = 0
-  /// Departed members evicted to make room for others.
+  /// Failed or departed members evicted from the member list to make room.
   public var membersForgotten: UInt64 = 0
-  /// Membership updates dropped: they claim for one living member the name of another one.
+  /// Membership updates dropped because two live members claimed the same name.
   public var nameConflicts: UInt64 = 0
 
-  /// Invalid round-trip times and coordinates of members, which were ignored.
+  /// Invalid round-trip times and network coordinates that were ignored.
   public var coordinatesRefused: UInt64 = 0
 
-  /// Tuples written here, removals among them.
+  // MARK: Tuples
+
+  /// Writes and removals of tuples (key-value pairs) made on this member.
   public var tuplesWritten: UInt64 = 0
-  /// Tuples of others that were newer than the present ones.
+  /// Tuples from other members that were applied because they were newer than the local version.
   public var tuplesAccepted: UInt64 = 0
-  /// Tuples of others that were not newer.
+  /// Tuples from other members that were ignored because they were not newer than the local version.
   public var tuplesStale: UInt64 = 0
-  /// Tuples refused: their key or value is longer than allowed, or they are malformed.
+  /// Tuples refused because their key or value was too large, or they were malformed. Check that all members
+  /// use the same `valueLimit`.
   public var tuplesRefusedSize: UInt64 = 0
-  /// Tuples refused: dated too far in the future.
+  /// Tuples refused because their timestamp was too far in the future. A rise means that a member's clock is
+  /// wrong.
   public var tuplesRefusedClock: UInt64 = 0
-  /// Tuples refused: no room for them.
+  /// Tuples refused because the map was full. Remove tuples, or raise the limits on all members.
   public var tuplesRefusedFull: UInt64 = 0
-  /// Tuples that have expired.
+  /// Tuples removed because their TTL ran out.
   public var tuplesExpired: UInt64 = 0
-  /// Tombstones dropped: all members have them, or their horizon has passed.
+  /// Tombstones of removed tuples that were discarded, because all members had received them or
+  /// `tuples.horizon` had passed.
   public var tombstonesDropped: UInt64 = 0
-  /// Tuples dropped after a long absence because others lacked them, by the rule of 0.3.0.
+  /// Tuples dropped after a long time offline because a neighbour did not store them. Applies only with
+  /// replicas, or with members or stores of release 0.3.0 or earlier.
   public var tuplesYielded: UInt64 = 0
-  /// Tuples sent to neighbours that lacked them, not counting broadcasts and updates between replicas.
+  /// Tuples sent to neighbours that were missing them, excluding broadcasts and updates between replicas. A
+  /// few are normal after membership changes; many mean that a member refuses tuples.
   public var tuplesRepaired: UInt64 = 0
-  /// Comparisons of the map with a neighbour's that differed, led by this node.
+  /// Anti-entropy rounds that this member led because its map differed from a neighbour's. A few are normal
+  /// after membership changes; many mean that a member refuses tuples.
   public var tupleSyncs: UInt64 = 0
-  /// Comparisons of the map that coded symbols could not complete: all tuples were sent instead.
+  /// Anti-entropy rounds in which the maps differed too much to compute the difference, so the whole map was
+  /// sent.
   public var tupleSyncsFailed: UInt64 = 0
-  /// Coded symbols received.
+  /// Coded symbols received during anti-entropy, from which the difference between two maps is computed.
   public var symbolsReceived: UInt64 = 0
-  /// Times all tuples were sent to a neighbour that had few or none.
+  /// Times the whole map was sent to a neighbour with few or no tuples, such as a new member.
   public var tupleStreams: UInt64 = 0
-  /// Replicas: copies of tuples sent to other replicas as updates.
+  /// Tuple updates that this replica sent to other replicas.
   public var tupleNewsSent: UInt64 = 0
-  /// Replicas: copies of tuples received from other replicas as updates, new or not.
+  /// Tuple updates that this replica received from other replicas, including duplicates.
   public var tupleNewsReceived: UInt64 = 0
-  /// Replicas: tuples sent to readers.
+  /// Tuples that this replica sent to readers.
   public var tuplesRead: UInt64 = 0
-  /// Replicas: times a link was so far behind that updates were left to a comparison, or to another walk.
+  /// Times a link of this replica fell so far behind that updates were skipped and left to a later
+  /// synchronization.
   public var tupleLinksOverrun: UInt64 = 0
 
-  /// Messages, questions and answers sent to single members, not counting retries.
+  // MARK: Direct messages, requests and replies
+
+  /// Direct messages, requests and replies sent to individual members, excluding retries.
   public var directSent: UInt64 = 0
-  /// Direct messages resent because no acknowledgement arrived.
+  /// Direct messages retransmitted because no acknowledgement arrived. A rise indicates packet loss or an
+  /// unreachable member.
   public var directResent: UInt64 = 0
-  /// Direct messages that were broadcast because no acknowledgement arrived.
+  /// Direct messages relayed by broadcast because the recipient did not acknowledge them directly.
   public var directLetters: UInt64 = 0
-  /// Direct messages that failed.
+  /// Direct messages whose sending ended in an error, such as a timeout.
   public var directFailed: UInt64 = 0
-  /// Messages, questions and answers of other members delivered to the application.
+  /// Direct messages, requests and replies delivered to the application.
   public var directReceived: UInt64 = 0
-  /// Direct messages, and pieces of long ones, that had been received before.
+  /// Direct messages, or fragments of large ones, that were received more than once.
   public var directDuplicates: UInt64 = 0
-  /// Direct messages of others dropped: they were broadcast, and arrived after `DirectRules.patience`.
+  /// Direct messages dropped because they were relayed by broadcast and arrived after the timeout,
+  /// `DirectRules.patience`.
   public var directExpired: UInt64 = 0
-  /// Pieces of long direct messages sent, repetitions included.
+  /// Fragments of large direct messages sent, including retransmissions.
   public var directPiecesSent: UInt64 = 0
-  /// Pieces of long direct messages that this node requested again.
+  /// Fragments of large direct messages that this member had to request again. A rise indicates packet loss.
   public var directPiecesLost: UInt64 = 0
-  /// Offers of long direct messages refused: longer than `TransferRules.limit`, or no memory for them yet.
+  /// Incoming large direct messages refused because they exceeded `TransferRules.limit`, or no memory was
+  /// free for them yet.
   public var directRefused: UInt64 = 0
-  /// Long direct messages of others dropped before their delivery: withdrawn, stalled, or their sender is gone.
+  /// Incoming large direct messages dropped before delivery, because they were cancelled or stalled, or their
+  /// sender is gone.
   public var directIncomplete: UInt64 = 0
-  /// Direct frames dropped: no member of that name and run is known at their source address, or there is no
-  /// room for another conversation.
+  /// Direct datagrams dropped because their sender is not a known member at that address, or this member was
+  /// already talking to the maximum number of peers.
   public var droppedStrangers: UInt64 = 0
-  /// Questions dropped: the application does not accept them, or too many are open.
+  /// Incoming requests dropped because the application does not accept requests, or too many were open.
   public var questionsDropped: UInt64 = 0
-  /// Answers dropped: they arrived after the timeout.
+  /// Replies dropped because they arrived after the request had timed out.
   public var answersLate: UInt64 = 0
-  /// Large messages sent by this node.
+
+  // MARK: Large messages
+
+  /// Large messages that this member published.
   public var transfersSent: UInt64 = 0
-  /// Large messages of others received completely.
+  /// Large messages from other members that were received completely.
   public var transfersReceived: UInt64 = 0
-  /// Large messages that there was no room for when they were announced, or that are longer than allowed.
+  /// Incoming large messages that exceeded the size limit, or for which no memory was free when they were
+  /// announced.
   public var transfersRefused: UInt64 = 0
-  /// Large messages that failed.
+  /// Large messages that could not be transferred completely.
   public var transfersFailed: UInt64 = 0
-  /// Large messages cancelled here.
+  /// Large messages that were cancelled on this member.
   public var transfersCancelled: UInt64 = 0
-  /// Large messages with a wrong checksum, which were fetched once more.
+  /// Large messages that arrived with a wrong checksum and were fetched again.
   public var transfersDamaged: UInt64 = 0
-  /// Requests for fragments sent.
+  /// Requests sent to neighbours for fragments of large messages.
   public var transferRequests: UInt64 = 0
-  /// Fragments of large messages, and slices of long ones, sent.
+  /// Fragments sent of messages that do not fit in one datagram.
   public var fragmentsSent: UInt64 = 0
   /// Fragments sent because a neighbour requested them.
   public var fragmentsRepaired: UInt64 = 0
-  /// Fragments of large messages, and slices of long ones, received.
+  /// Fragments received of messages that do not fit in one datagram.
   public var fragmentsReceived: UInt64 = 0
-  /// Fragments received that were here already.
+  /// Fragments that were received more than once.
   public var fragmentsDuplicate: UInt64 = 0
-  /// Fragments received of messages that are complete, ended or not accepted.
+  /// Fragments received for messages that were already complete, abandoned or refused.
   public var fragmentsUnwanted: UInt64 = 0
-  /// Fragments computed from parity.
+  /// Missing fragments reconstructed from parity data, without a retransmission.
   public var fragmentsRecovered: UInt64 = 0
-  /// Rows of parity sent.
+  /// Parity fragments sent for forward error correction of large messages.
   public var paritySent: UInt64 = 0
-  /// Rows of parity received.
+  /// Parity fragments received for forward error correction of large messages.
   public var parityReceived: UInt64 = 0
 
-  /// Links established.
+  // MARK: Links
+
+  /// Links to neighbours that were established.
   public var linksUp: UInt64 = 0
-  /// Links closed or lost, for any reason.
+  /// Links to neighbours that were closed or lost, for any reason. A steady rise without membership changes
+  /// suggests an unstable network.
   public var linksDown: UInt64 = 0
 
   /// Creates counters at zero.

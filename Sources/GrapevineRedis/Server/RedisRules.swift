@@ -63,24 +63,41 @@ package struct RedisRules: Sendable {
 
 /// What a server holds and has counted.
 package struct RedisCounters: Sendable {
+  /// Redis clients that are currently connected.
   package var connections: Int = 0
+  /// Current subscriptions of Redis clients.
   package var subscriptions: Int = 0
+  /// Memory that Redis clients currently use.
   package var memoryBytes: Int = 0
+  /// How close the Redis clients and their subscriptions are to their limits, in percent. New ones are
+  /// refused at 100.
   package var fillPercent: Int = 0
+  /// Messages that Redis clients published through this agent.
   package var published: Int = 0
+  /// Messages delivered to Redis subscribers, counted once per subscriber.
   package var delivered: Int = 0
+  /// Commands answered with an error, such as the unsupported `GET` and `SET`.
   package var commandsRefused: Int = 0
+  /// Connections refused because the agent had reached its limit of clients, memory or open files.
   package var connectionsRefused: Int = 0
+  /// Authentication attempts that were answered with an error.
   package var loginsFailed: Int = 0
-  /// Gaps and late messages that closed a subscriber.
+  /// Gaps and late messages that caused subscribers to be disconnected.
   package var losses: Int = 0
+  /// Subscribers disconnected because of a gap or a late message.
   package var closedForLoss: Int = 0
+  /// Clients disconnected as slow consumers, because too much of their output was unread.
   package var closedSlow: Int = 0
+  /// Clients disconnected because they sent invalid input or did not send the password.
   package var closedInvalid: Int = 0
+  /// Subscribers disconnected because fewer members were reachable than `--redis-min-members` requires.
   package var closedCutOff: Int = 0
+  /// Replies to `NUMSUB` that omit an agent, because it did not respond and no earlier count was known.
   package var countsIncomplete: Int = 0
+  /// Replies to `NUMSUB` that used an agent's earlier count, because it did not respond in time.
   package var countsRemembered: Int = 0
-  /// Broadcasts in a reserved topic that are no message of a channel.
+  /// Broadcasts ignored because they use a topic that is reserved for Redis channels, but are not valid
+  /// channel messages.
   package var messagesInvalid: Int = 0
 
   package init() {}

@@ -2,39 +2,44 @@
 
 /// Counters of a transport over streams since it was made.
 public struct StreamCounters: Equatable, Sendable {
-  /// Present connections, in any state.
+  /// Current TCP and Unix socket connections, in any state.
   public var connections = 0
-  /// Connections that this side opened and that were established.
+  /// Outgoing connections that were established.
   public var opened = 0
-  /// Connections accepted from peers that greeted.
+  /// Incoming connections that completed the handshake.
   public var accepted = 0
-  /// Attempts to connect that failed.
+  /// Failed attempts to connect. A rise means that members are gone, or a firewall refuses connections.
   public var connectFailures = 0
-  /// Connections that were refused or closed because there were too many.
+  /// Connections refused or closed because the connection limit was reached.
   public var refusedConnections = 0
-  /// Connections closed because they did not begin with a greeting of this protocol; over Unix sockets, also those
-  /// that claimed the number of another user's socket.
+  /// Connections closed because they did not begin with a valid handshake, or claimed another user's Unix
+  /// socket. A rise suggests that another program is connecting to this port or socket.
   public var refusedHellos = 0
-  /// Connections closed because their peer did not greet in time, or to make room for newer strangers.
+  /// Connections closed before their handshake, because it timed out or newer connections needed the room. A
+  /// rise suggests that another program is connecting to this port or socket.
   public var silentStrangers = 0
-  /// Times that the node's Unix socket was made anew because its file was gone, as after its user has logged out.
+  /// Times this member recreated its Unix socket because the file was deleted, for example when its user
+  /// logged out.
   public var renewedSockets = 0
-  /// Connections closed because of a frame longer than 2,048 bytes.
+  /// Connections closed because a frame exceeded 2,048 bytes. A rise suggests that another program is
+  /// connecting to this port or socket.
   public var refusedFrames = 0
-  /// Connections closed because nothing got through while bytes waited, as when the network is partitioned or
-  /// a peer hangs.
+  /// Connections closed because pending data made no progress, for example during a partition or when a peer
+  /// hangs.
   public var stalled = 0
-  /// Connections closed because they carried nothing for long.
+  /// Connections closed because they were unused for a long time.
   public var idle = 0
-  /// Datagrams dropped because the queue of their connection was full.
+  /// Datagrams dropped because their connection's queue was full. A rise means that the connection is too
+  /// slow for the traffic.
   public var dropsFull = 0
-  /// Datagrams dropped because there was no connection to their destination, and none could be opened.
+  /// Datagrams dropped because no connection to their destination could be opened. A rise means that members
+  /// are gone, or a firewall refuses connections.
   public var dropsUnreachable = 0
-  /// Peers to which datagrams are sent by stream now because UDP does not get through; 0 without UDP.
+  /// Members currently reached over TCP because UDP does not get through. Always 0 if UDP is not used.
   public var peersByStream = 0
-  /// Times that a peer was changed from UDP to a stream.
+  /// Times a peer was switched from UDP to TCP.
   public var changesToStream = 0
-  /// Times that a peer was changed back to UDP.
+  /// Times a peer was switched back from TCP to UDP.
   public var changesToUDP = 0
 
   /// Creates counters that are all 0.

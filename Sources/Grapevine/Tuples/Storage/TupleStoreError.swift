@@ -36,15 +36,15 @@ public struct TupleStoreError: Error, Equatable, Sendable, CustomStringConvertib
 
 /// Counters of a node's store of tuples.
 public struct TupleStoreStatistics: Sendable, Equatable {
-  /// The number of records written or deleted.
+  /// Tuple records written to the store or deleted from it.
   public var written: UInt64 = 0
-  /// Batches written.
+  /// Batches of changes committed to the store.
   public var batches: UInt64 = 0
-  /// Attempts to write a batch that failed; each is retried.
+  /// Failed attempts to write a batch; each is retried. A rise means that the disk is full or failing.
   public var failures: UInt64 = 0
   /// Why the last attempt failed; nil if it succeeded.
   public var lastFailure: String?
-  /// The number of changes that are not on disk yet, counting each key once for each batch.
+  /// Changes waiting to be written to disk, counting each key once per batch.
   public var pending = 0
 
   /// Creates counters, which are 0 by default.
