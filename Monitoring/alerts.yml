@@ -11,9 +11,9 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }} of {{ $labels.job }} gives no metrics."
-          description: "Its agent or its machine is down, or Prometheus cannot reach it."
-          action: "On that machine run 'systemctl status grapevine', and 'journalctl -u grapevine -n 50' for the reason."
+          summary: "{{ $labels.instance }} of {{ $labels.job }} is not reporting metrics."
+          description: "The agent or its machine is down, or Prometheus cannot reach it."
+          action: "On that machine, run 'systemctl status grapevine' and 'journalctl -u grapevine -n 50' to find the cause."
 
       - alert: GrapevineAgentNotReady
         expr: grapevine_ready == 0
@@ -22,8 +22,8 @@ groups:
           severity: critical
         annotations:
           summary: "The agent {{ $labels.instance }} of {{ $labels.job }} is not ready."
-          description: "It runs, but it has not joined its cluster, or has no room or time for new work."
-          action: "On that machine run 'grapevine info': it says what the agent waits for. Check that it reaches a member named by --join."
+          description: "The agent is running, but it has not joined its cluster or has not received the cluster's tuples yet."
+          action: "On that machine, run 'grapevine info' to see what the agent is waiting for. Check that it can reach a seed listed in --join."
 
       - alert: GrapevineMemberFailed
         expr: max by (job) (grapevine_members{status="failed"}) > 0
@@ -32,10 +32,10 @@ groups:
           severity: warning
         annotations:
           summary: "{{ if eq $value 1.0 }}1 member of {{ $labels.job }} has{{ else }}{{ $value }} members of {{ $labels.job }} have{{ end }} failed."
-          description: "They crashed, lost power or lost their network. When many fail within seconds, the network is cut."
-          action: "Run 'grapevine members --status failed' on a machine of the cluster, and start those agents again. For machines that never come back: 'grapevine forget --failed'."
+          description: "A failed member has crashed, lost power or lost its network. Many failures within seconds indicate a network partition."
+          action: "Run 'grapevine members --status failed' on any member, and restart the failed agents. If their machines are gone for good, run 'grapevine forget --failed'."
 
-      # More agents answer Prometheus than one of them takes for alive, or two of them count differently.
+      # Prometheus scrapes more agents than one of them considers alive, or two agents report different counts.
       - alert: GrapevineClusterSplit
         expr: |
           count by (job) (grapevine_members{status="alive"}) > min by (job) (grapevine_members{status="alive"})
@@ -44,9 +44,9 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Members of {{ $labels.job }} disagree about who is alive."
-          description: "The network between them is cut, or agents were started that never joined the others. Each part goes on alone."
-          action: "Run 'grapevine members' on two machines and compare. Once they reach each other, they find together; if not, run 'grapevine join ADDRESS' with a member of the other part."
+          summary: "Members of {{ $labels.job }} disagree about which members are alive."
+          description: "The network is partitioned, or some agents never joined the cluster. Each side continues on its own (split brain)."
+          action: "Run 'grapevine members' on two machines and compare the lists. The sides merge automatically when a partition heals. If they do not, run 'grapevine join ADDRESS' with the address of a member on the other side."
 
       - alert: GrapevineAgentCutOff
         expr: grapevine_cut_off == 1
@@ -54,9 +54,9 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "The agent {{ $labels.instance }} of {{ $labels.job }} reaches no other member."
-          description: "Its network is cut, or all other members have failed. Its clients get no messages of others, and their own messages stay there."
-          action: "Check the network of that machine. If the others never come back, run 'grapevine forget --failed' there."
+          summary: "The agent {{ $labels.instance }} of {{ $labels.job }} is isolated from all other members."
+          description: "The agent is partitioned, or all other members have failed. Its clients cannot exchange messages with the rest of the cluster."
+          action: "Check the network of that machine. If the other members are gone for good, run 'grapevine forget --failed' there."
 
       - alert: GrapevineCommandsFailed
         expr: grapevine_unapplied_keys > 0
@@ -65,8 +65,8 @@ groups:
           severity: warning
         annotations:
           summary: "The agent {{ $labels.instance }} of {{ $labels.job }} has not applied some tuples."
-          description: "A command of --on tuple: has failed, so that machine may run with old settings."
-          action: "Read the command's output in the agent's log, remove the cause, and run 'systemctl reload grapevine'."
+          description: "A command of --on tuple: has failed, so that machine may be running with stale configuration."
+          action: "Read the command's output in the agent's log, fix the cause, and run 'systemctl reload grapevine'."
 
       - alert: GrapevineMessagesLost
         expr: increase(grapevine_messages_lost_total[15m]) > 0
@@ -74,8 +74,8 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} of {{ $labels.job }} has lost messages."
-          description: "It was away, or too slow, for longer than the others keep messages."
-          action: "Find 'gap' in the agent's log: it names the sender and the numbers. Have the sender send them again if they matter."
+          description: "The member was offline, or too slow, for longer than the other members retain messages."
+          action: "Search the agent's log for 'gap' to find the sender and the sequence numbers. Publish those messages again if they matter."
 
       - alert: GrapevineMemberSlow
         expr: max by (job) (grapevine_slow_members) > 0
@@ -83,9 +83,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "A member of {{ $labels.job }} is too slow for the messages of the others."
-          description: "Its program reads slowly, or its link is too thin. Senders wait for it, or it misses messages."
-          action: "Run 'grapevine info' on any member: it names the slow one. Speed it up, or give all agents --leave-slow-after."
+          summary: "A member of {{ $labels.job }} is a slow consumer."
+          description: "Its program reads too slowly, or its link has too little bandwidth. Either publishers are slowed down, or the member misses messages."
+          action: "Run 'grapevine info' on any member to identify the slow consumer. Speed it up, or set --leave-slow-after on all agents."
 
       - alert: GrapevineAgentSlow
         expr: grapevine_local_health > 0
@@ -93,18 +93,18 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The agent {{ $labels.instance }} of {{ $labels.job }} answers late."
-          description: "Its machine is overloaded, or its network loses datagrams: its own probes fail."
-          action: "Look for what uses the processors of that machine, then for lost packets: 'grapevine top' shows the agent's traffic."
+          summary: "The agent {{ $labels.instance }} of {{ $labels.job }} is responding slowly."
+          description: "The agent's own probes are failing, because its machine is overloaded or its network is losing packets."
+          action: "Check the CPU load on that machine, then check for packet loss. 'grapevine top' shows the agent's traffic."
 
       - alert: GrapevineClockWrong
         expr: increase(grapevine_tuples_refused_clock_total[15m]) > 0
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} of {{ $labels.job }} refuses tuples from the future."
-          description: "The clock of a member is ahead by more than --clock-skew, or that of this one is behind."
-          action: "Find 'clock' in the agent's log: it names the member. Run 'timedatectl' there and set the clock right."
+          summary: "{{ $labels.instance }} of {{ $labels.job }} is refusing tuples with timestamps in the future."
+          description: "Another member's clock is ahead, or this member's clock is behind, by more than --clock-skew."
+          action: "Search the agent's log for 'clock' to find the member. Run 'timedatectl' on its machine, and correct the clock."
 
       - alert: GrapevineDiskFailing
         expr: |
@@ -115,8 +115,8 @@ groups:
           severity: critical
         annotations:
           summary: "The agent {{ $labels.instance }} of {{ $labels.job }} cannot write to its disk."
-          description: "The disk is full or broken. The agent stays a member, but forgets what it could not write when it restarts."
-          action: "On that machine run 'df -h' for the directory of --data and for the log, and make room. The agent tries again by itself."
+          description: "The disk is full or failing. The agent remains a member, but a restart would lose its unsaved state."
+          action: "On that machine, run 'df -h' for the --data directory and for the log, and free some space. The agent retries automatically."
 
       - alert: GrapevineAcceptsPlain
         expr: grapevine_accepts_plain == 1 and on (job) max by (job) (grapevine_seals) == 1
@@ -124,9 +124,9 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }} of {{ $labels.job }} accepts hosts without a key."
-          description: "The change from plain to sealed is not finished, or the agent has started with an earlier step."
-          action: "Run 'grapevine keys list --all', and move each member on with 'grapevine keys policy STEP', up to require-sealed."
+          summary: "{{ $labels.instance }} of {{ $labels.job }} accepts unencrypted traffic from hosts without a key."
+          description: "The rollout of encryption is incomplete, or the agent was started at an earlier step of the rollout."
+          action: "Run 'grapevine keys list --all', and advance each member with 'grapevine keys policy STEP', up to require-sealed."
 
       - alert: GrapevineNearlyFull
         expr: |
@@ -137,5 +137,5 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} of {{ $labels.job }} uses {{ $value }} % of the limit '{{ $labels.table }}'."
-          description: "All entries are in use, so the member cannot make room. At 100 % it refuses new ones."
-          action: "Find 'new entries are refused' in the member's log: the line names the setting to raise."
+          description: "All entries are in use, so the member cannot evict any. At 100 % it refuses new entries."
+          action: "Search the member's log for 'new entries are refused'. That line names the setting to raise."
