@@ -11,12 +11,12 @@ const STAY = 7000;
 /** For one member, and for several. */
 const SENTENCES = {
   joined: ["joined", "joined"],
-  suspected: ["has not been heard for a while", "have not been heard for a while"],
-  failed: ["is gone without a word", "are gone without a word"],
-  left: ["said goodbye", "said goodbye"],
-  recovered: ["is heard again", "are heard again"],
-  returned: ["is heard again", "are heard again"],
-  merged: ["is in touch again", "are in touch again: the parts of the cluster found each other"],
+  suspected: ["missed a probe", "missed a probe"],
+  failed: ["is not responding", "are not responding"],
+  left: ["left gracefully", "left gracefully"],
+  recovered: ["is responding again", "are responding again"],
+  returned: ["is responding again", "are responding again"],
+  merged: ["is reachable again", "are reachable again: the partition has healed"],
 };
 
 export class Caption {
@@ -62,7 +62,7 @@ function living(cluster) {
 /** Members that failed before the watched agent came. */
 function missing(cluster) {
   const amount = strangers(cluster, cluster.shownLinks, "shown").length;
-  return amount > 0 ? ` ${number(amount)} more ${amount === 1 ? "has" : "have"} failed, as others say.` : "";
+  return amount > 0 ? ` ${number(amount)} more ${amount === 1 ? "has" : "have"} failed, according to other members.` : "";
 }
 
 /** How old a message may be that tells how fast messages are, in milliseconds. */
@@ -78,7 +78,7 @@ export function summary(cluster) {
   const heard = travelled(cluster.messages.filter(isNew).slice(-50), cluster.news);
   // The clocks tell whole milliseconds.
   const delay = Math.max(1, median(heard.map((message) => message.time - message.sentAt)));
-  return heard.length > 0 ? `${here} Messages get here within ${milliseconds(delay)}.` : here;
+  return heard.length > 0 ? `${here} Messages arrive within ${milliseconds(delay)}.` : here;
 }
 
 const SINCE = {

@@ -85,13 +85,13 @@ const middle = (points) => median(points.map((point) => point.value));
 
 /** Charts reach at least to the value `least`, so that a calm cluster looks calm. */
 const FIGURES = [
-  { title: "Messages", hint: "Messages a second that the watched agent sent or heard", say: (value) => `${figure(value)}/s`,
+  { title: "Messages", hint: "Messages per second that this agent sent or received", say: (value) => `${figure(value)}/s`,
     points: ({ counters }) => smooth(rate(counters, MESSAGES)), least: 1 },
-  { title: "On the way", hint: "The median, from the sender's clock to the watched agent's", say: delay,
+  { title: "Latency", hint: "Median time from the sender to this agent, by their clocks", say: delay,
     points: (cluster) => smooth(delays(cluster), middle), least: 10 },
-  { title: "Traffic", hint: "Bytes a second that the watched agent sends and receives", say: (value) => `${bytes(value)}/s`,
+  { title: "Traffic", hint: "Bytes per second that this agent sent and received", say: (value) => `${bytes(value)}/s`,
     points: ({ counters }) => smooth(rate(counters, ["bytesSent", "bytesReceived"])), least: 1000 },
-  { title: "Round trip", hint: "The median, there and back between two linked members", say: milliseconds,
+  { title: "Round trip", hint: "Median round-trip time between neighbours", say: milliseconds,
     points: distances, isSteady: true, least: 1 },
 ];
 

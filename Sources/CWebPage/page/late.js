@@ -35,9 +35,9 @@ export class Late {
 
   tell() {
     const senders = this.late.map((one) => one.member).filter((member) => this.back.has(member));
-    const twice = this.repeated > 0 ? `${count(this.repeated, "message")} twice` : "none twice";
+    const twice = this.repeated > 0 ? count(this.repeated, "duplicate") : "no duplicates";
     const from = names([...new Set(senders)]);
-    if (from) this.say(`${count(senders.length, "message")} from ${from} had waited beyond the cut. All are here, ${twice}.`);
+    if (from) this.say(`${count(senders.length, "message")} from ${from} arrived after the partition, with ${twice}.`);
     Object.assign(this, { late: [], repeated: 0, back: new Set(), timer: null });
   }
 }

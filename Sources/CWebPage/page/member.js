@@ -18,13 +18,13 @@ export class Details {
     if (text === this.last) return;
     this.last = text;
     if (!parts) {
-      const textContent = "Choose a member in the picture or in the list.";
+      const textContent = "Select a member in the graph or in the list.";
       this.panel.replaceChildren(make("p", { className: "hint", textContent }));
       return;
     }
     const [way, links] = [this.way(member, parts), this.links(parts)];
-    const [failure, changes] = [lines("How it was noticed", parts.failure), lines("Its last changes", parts.story)];
-    const own = lines("What it saw itself", parts.seen);
+    const [failure, changes] = [lines("Failure detection", parts.failure), lines("Recent changes", parts.story)];
+    const own = lines("Failures it observed", parts.seen);
     this.panel.replaceChildren(head(parts), failure, own, way, facts(parts), links, changes);
   }
 
@@ -61,7 +61,7 @@ export class Details {
 
   way(member, { reach }) {
     if (!reach) return "";
-    const button = make("button", { type: "button", textContent: "Show the way" });
+    const button = make("button", { type: "button", textContent: "Show message path" });
     button.addEventListener("click", () => this.trace(member));
     return make("p", {}, `${reach} `, button);
   }
@@ -71,9 +71,9 @@ export class Details {
     for (const { other, time, isTree } of links) {
       const button = make("button", { type: "button", className: "plain", textContent: oneLine(other.name, 40) });
       button.addEventListener("click", () => this.choose(other));
-      list.append(make("li", {}, button, ` ${time ? roundTrip(time) : ""} ${isTree ? "" : "(spare)"}`));
+      list.append(make("li", {}, button, ` ${time ? roundTrip(time) : ""} ${isTree ? "" : "(backup)"}`));
     }
-    return links.length > 0 ? make("div", {}, make("h4", { textContent: "Linked with" }), list) : "";
+    return links.length > 0 ? make("div", {}, make("h4", { textContent: "Neighbours" }), list) : "";
   }
 }
 
@@ -88,7 +88,7 @@ function facts({ address, distance, tags, id, run }) {
   const list = make("dl");
   const rows = [
     ["address", address], ["round trip", distance && roundTrip(distance)], ...Object.entries(tags ?? {}),
-    ["member", `${id}, the same after a restart`], ["run", run && `${run}, another one after a restart`],
+    ["member", `${id}, survives a restart`], ["instance", run && `${run}, changes on restart`],
   ];
   for (const [name, value] of rows) {
     if (!value) continue;

@@ -28,7 +28,7 @@ export class Members {
   constructor(cluster, choose) {
     Object.assign(this, { cluster, choose, status: "", marked: new Set() });
     this.list = new List(find("member-list"), {
-      label: "Members", columns: ["state", "name", "note"], empty: "No member fits.",
+      label: "Members", columns: ["state", "name", "note"], empty: "No matching members.",
       fill: (cells, member, row) => this.fill(cells, member, row),
       choose: (member, event) => choose(member, event.type === "click" && isMark(event)),
     });
@@ -91,7 +91,7 @@ export class Members {
   /** What is wrong with a member, and since when. */
   trouble(member) {
     const { cluster } = this;
-    if (cluster.hasEnded(member) && member.shown !== "failed") return "its process ended";
+    if (cluster.hasEnded(member) && member.shown !== "failed") return "process exited";
     const since = cluster.since(member);
     const when = since ? ` ${ago((cluster.time ?? cluster.now()) - since)}` : "";
     return member.shown === "alive" ? "" : `${member.shown}${when}`;
@@ -102,7 +102,7 @@ export class Members {
     write(name, oneLine(member.name, 80));
     const time = this.cluster.distance(member);
     const distance = time ? roundTrip(time) : "";
-    write(note, this.trouble(member) || (member.isSelf ? "the view is from here" : distance));
+    write(note, this.trouble(member) || (member.isSelf ? "this agent" : distance));
     row.classList.toggle("marked", this.marked.has(member));
     set(row, "title", `${oneLine(member.name)}: ${STATUS[member.shown]}`);
   }

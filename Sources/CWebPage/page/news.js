@@ -24,7 +24,7 @@ export class News {
     });
     this.messages = new List(find("message-list"), {
       label: "Messages", columns: ["time", "name", "topic", "text"], fill: fillMessage,
-      empty: "Nothing to list yet. Messages of a topic or a Redis channel appear here if the agent has --topic NAME.",
+      empty: "No messages yet. To see a topic or a Redis channel here, start the agent with --topic NAME.",
       choose: (message) => this.read(message, choose),
     });
     this.logs = new List(find("log-list"), {
@@ -37,7 +37,7 @@ export class News {
   read(message, choose) {
     const delay = message.time - message.sentAt;
     const facts = [clock(message.time)];
-    if (delay >= 0) facts.push(`${milliseconds(delay)} on the way`);
+    if (delay >= 0) facts.push(`latency ${milliseconds(delay)}`);
     write(find("message-text"), `${facts.join(", ")}\n${message.text.slice(0, 20_000)}`);
     if (message.member) choose(message.member, false, true);
   }
@@ -45,7 +45,7 @@ export class News {
   refresh() {
     const { time, news, messages, gaps, logs, watchedSince } = this.cluster;
     const begin = watchedSince ? ` since ${moment(watchedSince, this.cluster.now())}, when this page's server started` : " yet";
-    this.events.empty = `No member has come or gone${begin}.`;
+    this.events.empty = `No membership changes${begin}.`;
     const until = (list) => (time === null ? list : list.filter((entry) => entry.time <= time));
     const heard = () => until(gaps.length > 0 ? [...messages, ...gaps].sort((one, other) => one.time - other.time) : messages);
     // All events stay, so that a click leads to any of them.
@@ -61,12 +61,12 @@ function fillEvent([time, state, name, text], event, row, cluster) {
   set(state, "className", `state ${MARKS[event.change] ?? "left"}`);
   write(name, oneLine(event.name, 60));
   write(text, CHANGE[event.change] ?? event.change);
-  const hint = event.time < cluster.now() - KEPT ? "" : ". Click to see it happen";
+  const hint = event.time < cluster.now() - KEPT ? "" : ". Click to replay";
   set(row, "title", `${oneLine(event.name)} ${text.textContent}${hint}`);
 }
 
 function fillMessage([time, name, topic, text], message, row) {
-  const marks = `${message.isHistory ? "(history) " : ""}${message.isRepeated ? "(may be repeated) " : ""}`;
+  const marks = `${message.isHistory ? "(history) " : ""}${message.isRepeated ? "(possible duplicate) " : ""}`;
   row.dataset.level = message.isGap ? "error" : "";
   write(time, clock(message.time));
   write(name, oneLine(message.name, 60));

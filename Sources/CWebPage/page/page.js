@@ -75,12 +75,12 @@ function choose(member, isMark = false, isQuiet = false) {
 /** Shows the way of a member's messages. */
 function trace(member) {
   graph.message(member, "accent");
-  caption.say(`This is the way of messages from ${quoted(member.name, 20)}.`);
+  caption.say(`Showing the path of messages from ${quoted(member.name, 20)}.`);
 }
 
 /** Shows an event once more, and then the present. */
 function replay(time) {
-  if (!timeline.show(time)) caption.say("That is too long ago to be shown again.");
+  if (!timeline.show(time)) caption.say("That event is too old to replay.");
 }
 
 function look(time) {
@@ -176,7 +176,7 @@ const take = {
   },
 };
 
-const lose = (wait, reason = "Connection lost") => `${reason}. Next try in ${milliseconds(wait)}`;
+const lose = (wait, reason = "Connection lost") => `${reason}. Retrying in ${milliseconds(wait)}`;
 const CONNECTION = { live: () => "Live", lost: lose, saved: () => "Recording" };
 
 function tell(...words) {
@@ -204,8 +204,8 @@ function tellPast() {
   set(find("behind"), "hidden", cluster.time === null);
   if (cluster.time === null) return;
   const changes = sinceThen(cluster);
-  const since = changes ? ` Since then: ${changes}.` : " No member has come or gone since then.";
-  write(find("behind").firstElementChild, `This is the past: ${clock(cluster.time)}.${since}`);
+  const since = changes ? ` Since then: ${changes}.` : " No membership changes since then.";
+  write(find("behind").firstElementChild, `Showing the past: ${clock(cluster.time)}.${since}`);
 }
 
 /** Plays a recording from its first moment. */
@@ -236,10 +236,10 @@ function refresh() {
   write(find("cluster"), cluster.agent?.cluster ?? "");
   write(find("summary"), summary(cluster));
   const covered = cluster.time === null ? cluster.agent?.keptSeconds : undefined;
-  write(find("covered"), covered === undefined ? "" : `The log covers ${duration(covered * 1000)}`);
+  write(find("covered"), covered === undefined ? "" : `Retained: last ${duration(covered * 1000)} of messages`);
   wrong.refresh();
   write(find("speed"), graph.speed());
-  const missed = `${number(cluster.missed)} more are not shown: they came too fast, or while this page was away.`;
+  const missed = `${number(cluster.missed)} more are not shown: they arrived too fast, or while this page was disconnected.`;
   write(find("missed"), cluster.missed > 0 ? missed : "");
   members.refresh(graph.chosen);
   news.refresh();

@@ -6,13 +6,13 @@ import { quoted } from "./words.js";
 
 /** What the buttons do to a member, and in which states its process has to be for that. */
 const MEMBER = [
-  { do: "kill", text: "Kill", needs: ["running", "paused"], hint: "End its process without a goodbye" },
-  { do: "restart", text: "Restart", needs: ["ended"], hint: "Start its process again" },
-  { do: "pause", text: "Pause", needs: ["running"], hint: "Stop its process for a while, as a busy machine does" },
-  { do: "resume", text: "Resume", needs: ["paused"], hint: "Let its process go on" },
+  { do: "kill", text: "Kill", needs: ["running", "paused"], hint: "Kill the process, as in a crash" },
+  { do: "restart", text: "Restart", needs: ["ended"], hint: "Restart the process" },
+  { do: "pause", text: "Pause", needs: ["running"], hint: "Suspend the process, as on an overloaded machine" },
+  { do: "resume", text: "Resume", needs: ["paused"], hint: "Resume the process" },
 ];
 
-const PAST = "This acts on the present: go back to now first";
+const PAST = "Not available in a replay: press Back to now first";
 
 export class Playground {
   /**
@@ -55,7 +55,7 @@ export class Playground {
     this.begin();
     const [member, amount] = [this.member(), this.marked().length];
     write(this.target, quoted(member?.name, 20));
-    write(this.cut, amount > 0 ? `Cut off ${amount} marked` : "Cut in half");
+    write(this.cut, amount > 0 ? `Isolate ${amount} marked` : "Partition");
     for (const { button, hint, obstacle } of this.buttons) {
       const reason = this.cluster.time === null ? obstacle(member) : PAST;
       Object.assign(button, { disabled: Boolean(reason), title: reason || hint });
@@ -85,7 +85,7 @@ export class Playground {
   async act(request) {
     const headers = { "X-Grapevine": "demo", "Content-Type": "application/json" };
     const answer = await fetch("/api/demo", { method: "POST", headers, body: JSON.stringify(request) })
-      .then((response) => response.json()).catch(() => ({ error: "The server did not answer." }));
+      .then((response) => response.json()).catch(() => ({ error: "The server did not respond." }));
     this.take(answer);
     if (request.do === "look") return;
     if (answer.error) this.say(answer.error);
@@ -103,7 +103,7 @@ export class Playground {
   message() {
     const text = make("input", { name: "text", value: "hello", required: true, maxLength: 500, ariaLabel: "Message" });
     const obstacle = (member) => this.obstacle(member, ["running"]);
-    const send = this.button("Send", "Send a message from this member to all", null, obstacle);
+    const send = this.button("Send", "Broadcast a message from this member", null, obstacle);
     send.className = "main";
     return this.form([text, send], () => {
       this.sent = { member: this.member()?.id, text: text.value };
@@ -112,9 +112,9 @@ export class Playground {
   }
 
   tuple() {
-    const key = make("input", { value: "colour", required: true, maxLength: 200, ariaLabel: "Key of the tuple" });
-    const value = make("input", { value: "green", ariaLabel: "Value of the tuple" });
-    const put = this.button("Put tuple", "Write a setting that all members share");
+    const key = make("input", { value: "colour", required: true, maxLength: 200, ariaLabel: "Tuple key" });
+    const value = make("input", { value: "green", ariaLabel: "Tuple value" });
+    const put = this.button("Put tuple", "Write a key-value pair that is replicated to all members");
     return this.form([key, value, put], () => this.act({ do: "put", key: key.value, value: value.value }));
   }
 
@@ -130,7 +130,7 @@ export class Playground {
   memberButtons() {
     this.target = make("span", { className: "target" });
     const act = (what) => () => this.act({ do: what, member: this.member()?.id });
-    const isWatched = "The page looks at the cluster through this member: choose another one";
+    const isWatched = "This member serves the page: select another member";
     const buttons = MEMBER.map(({ do: what, text, needs, hint }) =>
       this.button(text, hint, act(what), (member) => (member?.isSelf ? isWatched : this.obstacle(member, needs))));
     return make("div", { className: "group" }, this.target, this.message(), ...buttons);
@@ -138,8 +138,9 @@ export class Playground {
 
   clusterButtons() {
     const add = this.button("Add", "Start one more member", () => this.act({ do: "add" }));
-    const heal = this.button("Heal", "End the cut", () => this.act({ do: "heal" }), () => (this.isCut ? "" : "Nothing is cut"));
-    const hint = "The two sides hear nothing of each other. Mark members with Control and a click.";
+    const obstacle = () => (this.isCut ? "" : "There is no partition");
+    const heal = this.button("Heal", "End the partition", () => this.act({ do: "heal" }), obstacle);
+    const hint = "Split the network in two. Ctrl-click members to choose which are isolated.";
     this.cut = this.button("", hint, () => this.act({ do: "cut", members: this.half().map((member) => member.id) }));
     return make("div", { className: "group" }, add, this.cut, heal);
   }

@@ -31,7 +31,7 @@ export class Race {
     const fast = times.filter((time) => time < LATE);
     const now = (fast.at(-1) ?? 0) * part;
     const here = part < 1 ? fast.filter((time) => time <= now).length : times.length;
-    const head = `${quoted(this.told.text, 24)}: ${number(here)} of ${count(this.told.others, "other")} have it`;
+    const head = `${quoted(this.told.text, 24)}: ${number(here)} of ${count(this.told.others, "member")} received it`;
     write(this.element, part < 1 ? `${head} after ${milliseconds(now / 1e6)}` : head + rest(fast, times, this.told));
     if (part === 1) clearInterval(this.timer);
   }
@@ -44,6 +44,6 @@ function rest(fast, times, { others, repeated }) {
   const waited = `${number(late)} after ${duration(times.at(-1) / 1e6)}`;
   const parts = [first && `${number(fast.length)} after ${first}`, late > 0 && waited].filter(Boolean);
   const when = late === 0 && first ? ` after ${first}` : parts.length > 0 ? `: ${parts.join(", ")}` : "";
-  if (others > times.length) return `${when}. The rest will get it once they can be reached.`;
-  return `${when}, ${repeated > 0 ? `${count(repeated, "time")} one twice` : "none twice"}.`;
+  if (others > times.length) return `${when}. The rest will receive it once they are reachable.`;
+  return `${when}, ${repeated > 0 ? count(repeated, "duplicate") : "no duplicates"}.`;
 }

@@ -57,13 +57,13 @@ export function story(cluster, member) {
   const [steps, ended] = [[], cluster.ended.get(member.id)];
   // A page that was opened later does not know when.
   const isFirst = list.every((one) => ended <= begin(one));
-  if (ended && isFirst) steps.push([ended, "its process ended, and nobody knew."]);
+  if (ended && isFirst) steps.push([ended, "its process exited, not yet detected."]);
   const suspicions = list.filter((one) => one.suspected);
-  if (suspicions.length > 0) steps.push([suspicions[0].suspected, `${names([suspicions[0].viewer])} got no answer from it.`]);
+  if (suspicions.length > 0) steps.push([suspicions[0].suspected, `${names([suspicions[0].viewer])} received no response from it.`]);
   if (suspicions.length > 1) steps.push([suspicions.at(-1).suspected, `${count(suspicions.length, "member")} suspected it.`]);
   const times = list.map((one) => one.failed).sort((one, other) => one - other);
-  steps.push([times[0], "it had not answered anybody in time: it was declared failed."]);
-  if (times.length > 1) steps.push([times.at(-1), `${count(times.length, "member")} knew.`]);
+  steps.push([times[0], "the suspicion timed out, and it was declared failed."]);
+  if (times.length > 1) steps.push([times.at(-1), `${count(times.length, "member")} knew of the failure.`]);
   steps.sort(([one], [other]) => one - other);
   const after = (time) => (time === steps[0][0] ? clock(time) : `${milliseconds(time - steps[0][0])} later`);
   return steps.map(([time, text]) => `${after(time)}: ${text}`);
@@ -76,7 +76,7 @@ export function spread(cluster, member) {
   const [first] = list;
   const last = Math.max(...list.map((one) => one.failed));
   const [name, time] = [names([first.viewer]), milliseconds(last - begin(first))];
-  return `${name} got no answer from it at ${clock(begin(first))}. ${time} later, ${count(list.length, "member")} knew.`;
+  return `${name} received no response from it at ${clock(begin(first))}. ${time} later, ${count(list.length, "member")} knew of the failure.`;
 }
 
 /** The failures that a member saw itself, in sentences: in a cut, these are the members on the other side. */
@@ -85,6 +85,6 @@ export function seen(cluster, member) {
   const cuts = [...Map.groupBy(list, (one) => Boolean(one.returned))];
   return cuts.map(([isOver, group]) => {
     const began = `${names(group)} failed at ${clock(Math.min(...group.map((one) => one.failed)))}`;
-    return isOver ? `${began}, and answered again at ${clock(Math.max(...group.map((one) => one.returned)))}.` : `${began}.`;
+    return isOver ? `${began}, and responded again at ${clock(Math.max(...group.map((one) => one.returned)))}.` : `${began}.`;
   });
 }

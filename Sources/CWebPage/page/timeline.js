@@ -65,7 +65,7 @@ export class Timeline {
     this.sayWhen(back);
     find("time").classList.toggle("back", back < 0);
     find("to-now").disabled = back >= 0;
-    write(find("pause"), this.isPaused ? "Go on" : "Freeze");
+    write(find("pause"), this.isPaused ? "Continue" : "Freeze");
     write(find("to-now"), this.cluster.savedAt ? "To the end" : "Back to now");
     this.look(this.time);
   }
@@ -73,10 +73,10 @@ export class Timeline {
   sayWhen(back) {
     const { savedAt } = this.cluster;
     const stale = this.cluster.staleSince();
-    const present = savedAt ? `You see the end, ${clock(savedAt)}` : "You see the present";
+    const present = savedAt ? `End of recording, ${clock(savedAt)}` : "Live";
     const last = stale === null ? present : `Last known: ${stale ? clock(stale) : "nothing"}`;
     const distance = savedAt ? `${duration(-back)} before the end` : ago(-back);
-    write(find("when"), back < 0 ? `You see ${clock(this.time)}, ${distance}` : last);
+    write(find("when"), back < 0 ? `Showing ${clock(this.time)}, ${distance}` : last);
   }
 
   refresh() {

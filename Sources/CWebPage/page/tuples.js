@@ -4,7 +4,7 @@ import { find, make, write } from "./dom.js";
 import { List } from "./list.js";
 import { ago, bytes, count, number, oneLine } from "./words.js";
 
-const GONE = { removed: "removed", expired: "its time is over", departed: "its writer is gone" };
+const GONE = { removed: "removed", expired: "TTL expired", departed: "its writer is gone" };
 
 /** How long a change stands out, and a removed tuple stays in the list, in milliseconds. */
 const FRESH = 30_000;
@@ -69,7 +69,7 @@ export class Tuples {
     const all = [...this.map.values()].sort((one, other) => order(one, other) || byKey(one, other));
     const wanted = this.wanted().toLowerCase();
     const found = all.filter((tuple) => keyOf(tuple).toLowerCase().includes(wanted));
-    const none = this.total > all.length ? "No key begins with this." : "No key has this in it.";
+    const none = this.total > all.length ? "No key has this prefix." : "No key contains this text.";
     this.list.empty = wanted ? none : "There are no tuples.";
     this.list.show(found, this.map.get(this.chosen));
     write(find("tuple-count"), this.amount(all.length, found.length));
@@ -78,8 +78,8 @@ export class Tuples {
 
   amount(known, found) {
     if (this.total > known) {
-      const unseen = this.wanted() ? ` The middle of a key is searched in ${number(known)} of them.` : "";
-      return `${number(found)} of ${count(this.total, "tuple")}.${unseen} Type the beginning of a key to see others.`;
+      const unseen = this.wanted() ? ` Substring search covers only ${number(known)} of them.` : "";
+      return `${number(found)} of ${count(this.total, "tuple")}.${unseen} Type a key prefix to see more.`;
     }
     return found < known ? `${number(found)} of ${count(known, "tuple")}` : count(known, "tuple");
   }
@@ -96,7 +96,7 @@ export class Tuples {
     const text = JSON.stringify([folders, more]);
     if (text === this.folders) return;
     this.folders = text;
-    const words = `and ${number(more)} more: type the beginning of one`;
+    const words = `and ${number(more)} more: type a prefix`;
     const hint = make("span", { className: "hint", textContent: words });
     find("tuple-folders").replaceChildren(
       ...folders.map(([name, target]) => this.button(name, target)), ...(more > 0 ? [hint] : []));
@@ -126,13 +126,13 @@ export class Tuples {
     const question = tuple.key === undefined ? `keyHex=${tuple.keyHex}` : `key=${encodeURIComponent(tuple.key)}`;
     const [found] = await lines(question);
     if (this.chosen !== key) return;
-    if (!found || found.end) this.write(tuple, found ? "It is gone." : "The agent does not answer. Click again.");
+    if (!found || found.end) this.write(tuple, found ? "The tuple no longer exists." : "The agent did not respond. Click to retry.");
     else this.write(found, valueOf(found));
   }
 
   write(tuple, value) {
     const size = tuple.bytes === undefined ? "" : `, ${count(tuple.bytes, "byte")}`;
-    const end = tuple.expiresAt ? `\nends at ${new Date(tuple.expiresAt).toLocaleString("en-GB")}` : "";
+    const end = tuple.expiresAt ? `\nexpires at ${new Date(tuple.expiresAt).toLocaleString("en-GB")}` : "";
     write(find("tuple-text"), `${keyOf(tuple)}${size}${end}\n${value}`);
   }
 }

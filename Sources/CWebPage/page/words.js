@@ -3,22 +3,22 @@
 
 export const STATUS = {
   alive: "alive",
-  suspect: "not heard for a while",
-  failed: "gone without a word",
-  left: "said goodbye",
+  suspect: "missed a probe",
+  failed: "not responding",
+  left: "shut down gracefully",
 };
 
 export const CHANGE = {
   joined: "joined",
-  suspected: "suspected: not heard",
-  recovered: "recovered: heard again",
-  returned: "recovered: heard again",
-  failed: "failed: gone without a word",
-  left: "left: said goodbye",
-  updated: "updated: tags or address",
-  merged: "merged: in touch again",
+  suspected: "suspected: missed a probe",
+  recovered: "recovered: responding again",
+  returned: "recovered: responding again",
+  failed: "failed: not responding",
+  left: "left: shut down gracefully",
+  updated: "updated tags or address",
+  merged: "merged: reachable again",
   forgotten: "forgotten",
-  ended: "its process ended",
+  ended: "process exited",
 };
 
 export const number = (value) => String(Math.round(value)).replace(/\B(?=(\d{3})+$)/g, ",");
@@ -71,7 +71,7 @@ export function names(members, most = 3) {
 }
 
 /** Since when the watched agent is silent; 0 if it was never heard. */
-export const silence = (since) => (since ? `The agent has not answered since ${clock(since)}` : "The agent does not answer");
+export const silence = (since) => (since ? `The agent has not responded since ${clock(since)}` : "The agent is not responding");
 
 /** Marks that turn the direction of a text, so that it could look like another one. */
 const TURNS = /[\u200e\u200f\u202a-\u202e\u2066-\u2069]/g;

@@ -14,11 +14,11 @@ export class Wrong {
   /** Writes the list anew only if it says something else, so that a button under the pointer stays where it is. */
   refresh() {
     const [time, list] = [this.past(), troubles(this.cluster)];
-    write(find("troubles-title"), time === null ? "What is wrong" : `What was wrong at ${clock(time)}`);
+    write(find("troubles-title"), time === null ? "Problems" : `Problems at ${clock(time)}`);
     const text = JSON.stringify([time === null, list.map(({ members, ...words }) => words)]);
     if (text === this.last) return;
     this.last = text;
-    const none = make("li", { textContent: time === null ? "Nothing. The cluster runs well." : "Nothing." });
+    const none = make("li", { textContent: time === null ? "None. The cluster is healthy." : "None." });
     find("trouble-list").replaceChildren(...(list.length > 0 ? list.map((entry) => this.entry(entry)) : [none]));
   }
 

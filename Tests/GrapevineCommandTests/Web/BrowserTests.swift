@@ -23,7 +23,7 @@ struct BrowserTests {
     #expect(try page.shows("<b>hello</b>", in: "#message-list"))
     first.signal(SIGKILL)
     _ = try page.text("document.querySelector('[aria-controls=events]').click()")
-    #expect(try page.shows("gone without a word", in: "#event-list"))
+    #expect(try page.shows("not responding", in: "#event-list"))
     let second = try start()
     #expect(
       try blockUntil {
@@ -42,18 +42,23 @@ struct BrowserTests {
   private static let pictureFile = ProcessInfo.processInfo.environment["GRAPEVINE_PICTURE"]
 
   @Test(
-    "a screenshot of the playground is taken",
+    "a screenshot shows a healthy playground in which messages flow",
     .enabled(if: Chromium.path != nil, "there is no Chromium: apt-get install chromium"))
   func picture() throws {
     let demo = try RunningProgram(["demo", "--http", "127.0.0.1:0", "--nodes", "16", "--rate", "2"])
     let line = try #require(demo.line(with: "http://"))
     let page = try Chromium(String(line[try #require(line.range(of: "http://")).lowerBound...]))
     #expect(try page.shows("16 members, all alive", in: "body"))
-    // The picture of the cluster takes its place first: its right half is cut off.
-    Thread.sleep(forTimeInterval: 5)
-    _ = try page.text(
-      "[...document.querySelectorAll('button')].find((button) => button.innerText === 'Cut in half').click()")
+    _ = try page.text("document.querySelector('[aria-controls=messages]').click()")
+    #expect(
+      try blockUntil { try page.text("document.querySelectorAll('#message-list .row').length > 0") == "true" }
+    )
     let picture = try page.picture(width: 1_280, height: 800)
+    if Self.pictureFile != nil {
+      // A busy machine may cause warnings, which README's picture must not show.
+      let problems: String = try page.text("document.querySelector('#troubles').innerText")
+      try #require(problems.contains("The cluster is healthy"), "\(problems)")
+    }
     #expect(picture.starts(with: [0x89] + "PNG".utf8))
     if let file = Self.pictureFile { try picture.write(to: URL(filePath: file)) }
     page.close()

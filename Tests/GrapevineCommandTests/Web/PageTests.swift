@@ -12,20 +12,20 @@ struct PageTests {
   @Test("it shows that the agent is silent, and which members failed, and is healthy only when all is well")
   func troubles() throws {
     let page = try PlayedPage("merlot", "syrah", "pinot", "gamay")
-    #expect(try page.shows("The cluster runs well", in: "#troubles"))
+    #expect(try page.shows("The cluster is healthy", in: "#troubles"))
     try page.run("tell('silence', { since: now() - 5000 })")
-    #expect(try page.shows("The agent has not answered since", in: "#connection"))
+    #expect(try page.shows("The agent has not responded since", in: "#connection"))
     #expect(try page.shows("Last known: 4 members, all alive", in: "#summary"))
-    #expect(try page.shows("The agent has not answered since", in: "#troubles"))
+    #expect(try page.shows("The agent has not responded since", in: "#troubles"))
     // A page that is opened again hears of the silence behind the state.
     try page.run("(begin(false, 'merlot', 'syrah', 'pinot', 'gamay'), tell('silence', { since: 1 }))")
-    #expect(try page.shows("The agent has not answered since", in: "#connection"))
+    #expect(try page.shows("The agent has not responded since", in: "#connection"))
     try page.run("tell('silence')")
-    #expect(try page.shows("Live", in: "#connection") && page.shows("runs well", in: "#troubles"))
+    #expect(try page.shows("Live", in: "#connection") && page.shows("is healthy", in: "#troubles"))
     // The watched agent doubts itself while others are missing, but is not the cause.
     try page.run("(change('syrah', 'failed', 'failed'), change('gamay', 'left', 'left'))")
     try page.run("tell('agent', { name: 'merlot', member: 'merlot-run', localHealth: 3 })")
-    #expect(try page.shows("syrah\u{2069} is gone without a word", in: "#troubles"))
+    #expect(try page.shows("syrah\u{2069} is not responding", in: "#troubles"))
     #expect(try !page.text("document.querySelector('#troubles').innerText").contains("slow"))
     #expect(try page.shows("2 of 3 members are alive.", in: "#summary"))
     page.end()
@@ -34,25 +34,25 @@ struct PageTests {
   @Test func `it says how many settings an agent has that is not ready`() throws {
     let page = try PlayedPage("merlot", "syrah")
     try page.run("tell('agent', { name: 'merlot', tupleProgress: { present: 1200, expected: 5000 } })")
-    #expect(try page.shows("is not ready: it has 1,200 of 5,000 settings", in: "#troubles"))
+    #expect(try page.shows("is not ready: it has received 1,200 of 5,000 tuples", in: "#troubles"))
     try page.run("tell('agent', { name: 'merlot', slow: ['syrah'] })")
-    #expect(try page.shows("Too slow for the messages of the others: \u{2068}syrah", in: "#troubles"))
+    #expect(try page.shows("Slow consumers: \u{2068}syrah", in: "#troubles"))
     try page.run("tell('agent', { name: 'merlot', ready: true })")
-    #expect(try page.shows("The cluster runs well", in: "#troubles"))
+    #expect(try page.shows("The cluster is healthy", in: "#troubles"))
     page.end()
   }
 
   @Test func `it says since when it knows nothing, once its server has ended`() throws {
     let page = try PlayedPage("merlot", "syrah")
-    #expect(try page.shows("The cluster runs well", in: "#troubles"))
+    #expect(try page.shows("The cluster is healthy", in: "#troubles"))
     try page.run("source.onerror()")
     #expect(try page.shows("Last known: 2 members, all alive", in: "#summary"))
-    #expect(try page.shows("Nothing is known since ", in: "#troubles"))
-    #expect(try !page.text("document.querySelector('#troubles').innerText").contains("runs well"))
+    #expect(try page.shows("No data since ", in: "#troubles"))
+    #expect(try !page.text("document.querySelector('#troubles').innerText").contains("is healthy"))
     // It tries again by itself.
     #expect(try blockUntil { try page.text("Boolean(source.ears.reset)") == "true" })
     try page.run("begin(false, 'merlot', 'syrah')")
-    #expect(try page.shows("runs well", in: "#troubles"))
+    #expect(try page.shows("is healthy", in: "#troubles"))
     page.end()
   }
 
@@ -98,7 +98,7 @@ struct PageTests {
       again(1, { lines: 132, listed: 50, missed: 14 })
       """)
     #expect(try page.shows("3 messages of syrah are lost", in: "#message-list"))
-    #expect(try page.shows("(may be repeated) twice", in: "#message-list"))
+    #expect(try page.shows("(possible duplicate) twice", in: "#message-list"))
     #expect(try page.shows("15 more are not shown", in: "#missed"))
     try page.run("again(2, { lines: 0, listed: 0, missed: 0 })")
     #expect(try page.shows("server has restarted", in: "#message-list"))
@@ -116,7 +116,7 @@ struct PageTests {
       [...Array(20).keys()].map((at) => 63000 - 1000 * at).concat(2).forEach((delay, _, all, time = now()) =>
         tell('message', { sender: 'syrah-run', topic: '', payload: 'x', time, sentAt: time - delay }))
       """)
-    #expect(try page.shows("Messages get here within 2 ms", in: "#summary"))
+    #expect(try page.shows("Messages arrive within 2 ms", in: "#summary"))
     page.end()
   }
 
@@ -132,11 +132,11 @@ struct PageTests {
     #expect(try blockUntil { try page.text("off()") == "Kill,Restart,Pause,Resume,Heal" })
     try page.run("change('syrah', 'failed', 'failed')")
     try page.run("press('[role=tab]', 'Events')")
-    #expect(try page.shows("failed: gone without a word", in: "#event-list"))
+    #expect(try page.shows("failed: not responding", in: "#event-list"))
     try page.run("press('#event-list .row', 'failed')")
-    #expect(try page.shows("You see", in: "#time.back #when"))
+    #expect(try page.shows("Showing", in: "#time.back #when"))
     #expect(
-      try blockUntil { try page.text("off()") == "Send,Kill,Restart,Pause,Resume,Add,Cut in half,Heal" })
+      try blockUntil { try page.text("off()") == "Send,Kill,Restart,Pause,Resume,Add,Partition,Heal" })
     #expect(try page.text("document.querySelector('#events').hidden") == "false")
     try page.run("press('#to-now')")
     #expect(try blockUntil { try page.text("off()") == "Restart,Resume,Heal" })
@@ -155,9 +155,9 @@ struct PageTests {
       "document.querySelector('#member-list .row').click()",
     ] {
       try page.run(mark)
-      #expect(try page.shows("Cut off 1 marked", in: "#playground"))
+      #expect(try page.shows("Isolate 1 marked", in: "#playground"))
       try page.run(end)
-      #expect(try page.shows("Cut in half", in: "#playground"))
+      #expect(try page.shows("Partition", in: "#playground"))
     }
     page.end()
   }
@@ -189,10 +189,10 @@ struct PageTests {
     #expect(
       try page.shows("k11999", in: "#tuple-list") && page.shows("1 of 2,000 tuples", in: "#tuple-count"))
     try search("11999")
-    #expect(try page.shows("is searched in 1,000 of them. Type the beginning of a key", in: "#tuple-count"))
+    #expect(try page.shows("covers only 1,000 of them. Type a key prefix", in: "#tuple-count"))
     try page.run("tuples = Array.from({ length: 30 }, (_, at) => ({ key: `${10 + at}/a`, value: 'v' }))")
     try search("")
-    #expect(try page.shows("and 18 more: type the beginning of one", in: "#tuple-folders"))
+    #expect(try page.shows("and 18 more: type a prefix", in: "#tuple-folders"))
     page.end()
   }
 

@@ -125,11 +125,13 @@ struct QuietPageTests {
     let page = try PlayedPage("merlot", "syrah", "pinot", isDemo: true)
     try page.run("run('merlot running', 'syrah running', 'pinot running')")
     try page.run("run('merlot running', 'syrah ended', 'pinot running')")
-    #expect(try page.shows("has ended. The others have not noticed yet", in: "#troubles"))
+    #expect(
+      try page.shows("has exited. The other members have not detected the failure yet", in: "#troubles"))
     #expect(try page.shows("2 of 3 members are alive", in: "#summary"))
     let message = "member: 'merlot', sequence: 5, text: '<b>hi'"
     try page.run("tell('sent', { \(message), others: 2, repeated: 0, reached: { syrah: 9e5, pinot: 4e6 } })")
-    #expect(try page.shows("<b>hi\u{2069}: 2 of 2 others have it after 4 ms, none twice", in: ".race"))
+    #expect(
+      try page.shows("<b>hi\u{2069}: 2 of 2 members received it after 4 ms, no duplicates", in: ".race"))
     page.end()
   }
 
@@ -140,21 +142,21 @@ struct QuietPageTests {
     try page.run("['a', 'b', 'c'].forEach((name) => change(name, 'failed', 'failed'))")
     let states = "{ merlot: 'failed', a: 'alive', b: 'alive', c: 'alive' }"
     try page.run("tell('side', { member: 'a', members: \(states) })")
-    #expect(try page.shows("merlot\u{2069}, 1 are alive and 3 failed", in: "#troubles"))
-    #expect(try page.shows("a\u{2069}, 3 are alive and 1 failed", in: "#troubles"))
+    #expect(try page.shows("merlot\u{2069} sees 1 alive and 3 failed", in: "#troubles"))
+    #expect(try page.shows("a\u{2069} sees 3 alive and 1 failed", in: "#troubles"))
     try page.run(
       """
       [1, 2].forEach((sequence) =>
         tell('message', { sender: 'a-run', sequence, payload: 'x', time: now(), sentAt: now() - 9000 }))
       """)
     try page.run("['a', 'b', 'c'].forEach((name) => change(name, 'alive', 'merged'))")
-    #expect(try page.shows("2 messages from", in: "#caption") && page.shows("none twice", in: "#caption"))
+    #expect(try page.shows("2 messages from", in: "#caption") && page.shows("no duplicates", in: "#caption"))
     let failure = "{ id: 'merlot', name: 'merlot', failed: now() - 9000, returned: now() }"
     try page.run("tell('links', { time: now(), members: {}, failures: { a: [\(failure)] } })")
     try page.run("press('#member-list .row', 'a')")
     #expect(
       try page.shows("merlot\u{2069} failed at ", in: "#member")
-        && page.shows("answered again", in: "#member"))
+        && page.shows("responded again", in: "#member"))
     page.end()
   }
 }

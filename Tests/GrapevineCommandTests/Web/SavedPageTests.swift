@@ -34,7 +34,7 @@ struct SavedPageTests {
     let saved = try Chromium("file://" + directory.file("saved.html"))
     #expect(try saved.shows("This is a recording", in: "#behind"))
     #expect(try saved.shows("3 of 4 members are alive.", in: "#summary"))
-    #expect(try saved.shows("syrah\u{2069} is gone without a word", in: "#troubles"))
+    #expect(try saved.shows("syrah\u{2069} is not responding", in: "#troubles"))
     #expect(try saved.shows("</script><script>hacked", in: "#member-list"))
     #expect(try saved.text("typeof hacked") == "undefined")
     // It asked nobody for anything.
@@ -46,7 +46,7 @@ struct SavedPageTests {
       try saved.shows("before the end", in: "#when") && saved.shows("4 members, all alive", in: "#summary"))
     // It goes on, and ends where it was saved.
     _ = try saved.text("document.querySelector('#pause').click()")
-    #expect(try saved.shows("You see the end", in: "#when"))
+    #expect(try saved.shows("End of recording", in: "#when"))
     saved.close()
   }
 

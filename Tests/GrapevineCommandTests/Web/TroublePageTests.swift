@@ -13,7 +13,7 @@ struct TroublePageTests {
   func past() throws {
     let page = try PlayedPage("merlot", "syrah", "pinot", "gamay")
     try page.run("change('pinot', 'left', 'left')")
-    #expect(try page.shows("left: said goodbye", in: "#event-list"))
+    #expect(try page.shows("left: shut down gracefully", in: "#event-list"))
     try page.run("press('#event-list .row')")
     #expect(try page.shows("behind", in: "#connection"))
     try page.run("change('gamay', 'failed', 'failed')")
@@ -51,7 +51,7 @@ struct TroublePageTests {
   func old() throws {
     let page = try PlayedPage("merlot", "syrah")
     let empty = "document.querySelector('#event-list .space').dataset.empty"
-    #expect(try blockUntil { try page.text(empty).hasPrefix("No member has come or gone") })
+    #expect(try blockUntil { try page.text(empty).hasPrefix("No membership changes") })
     // `since` counts from when the machine started, as `at` in the first event does.
     try page.run(
       """
@@ -59,8 +59,8 @@ struct TroublePageTests {
         member('syrah', 'failed', { since: 9e15 - 11 * 60e9 }), tell('present'))
       """)
     #expect(try page.shows("failed 11 min ago", in: "#member-list"))
-    #expect(try page.shows("failed: gone without a word", in: "#event-list"))
-    #expect(try page.shows("syrah\u{2069} is gone without a word since", in: "#troubles"))
+    #expect(try page.shows("failed: not responding", in: "#event-list"))
+    #expect(try page.shows("syrah\u{2069} is not responding (failed at", in: "#troubles"))
     // The server tells the same change once more where it remembers it.
     try page.run(
       """
@@ -78,16 +78,16 @@ struct TroublePageTests {
   @Test("a member that only others know is shown, with the reporting agent and the next step")
   func disagreement() throws {
     let page = try PlayedPage("merlot", "syrah", "pinot")
-    #expect(try page.shows("runs well", in: "#troubles"))
+    #expect(try page.shows("is healthy", in: "#troubles"))
     func tell(_ failures: String) throws {
       let links = "members: { merlot: [['syrah', 13e5, 1]] }"
       try page.run("tell('links', { time: now(), \(links), failures: \(failures) })")
     }
     try tell("{ syrah: [{ id: 'web', name: '<b>web-4', failed: now() - 35 * 60e3 }] }")
-    let text = "<b>web-4\u{2069} failed 35 min ago, as \u{2068}syrah\u{2069} says"
+    let text = "<b>web-4\u{2069} failed 35 min ago, according to \u{2068}syrah\u{2069}"
     #expect(try page.shows(text, in: "#troubles"))
     #expect(try page.shows("grapevine forget web", in: "#troubles code"))
-    #expect(try page.shows("1 more has failed, as others say", in: "#summary"))
+    #expect(try page.shows("1 more has failed, according to other members", in: "#summary"))
     #expect(try page.text("document.title") == "(1 failed) Grapevine")
     // The other way round: syrah has lost pinot, which answers here.
     try tell("{ syrah: [{ id: 'pinot', name: 'pinot', failed: now() - 60e3 }] }")
@@ -105,12 +105,13 @@ struct TroublePageTests {
         "tell('links', { time: now(), members: {}, failures: { \(failures.joined(separator: ",")) } })")
     }
     try tell([("syrah", 0), ("pinot", 0)])
-    #expect(try page.shows("pinot\u{2069} got no answer", in: "#troubles"))
+    #expect(try page.shows("pinot\u{2069} received no response", in: "#troubles"))
     try tell([("syrah", -2), ("pinot", 1)])
     try page.run("change('syrah', 'suspect', 'suspected')")
-    #expect(try page.shows("has not been heard", in: "#troubles"))
+    #expect(try page.shows("is suspected after a missed probe", in: "#troubles"))
     #expect(
-      try page.text("document.querySelector('#troubles').innerText").contains("pinot\u{2069} got no answer"))
+      try page.text("document.querySelector('#troubles').innerText").contains(
+        "pinot\u{2069} received no response"))
     page.end()
   }
 
@@ -126,7 +127,7 @@ struct TroublePageTests {
       """)
     try page.run("['a', 'b', 'c'].forEach((name) => change(name, 'alive', 'merged'))")
     #expect(try page.shows("all alive", in: "#summary"))
-    #expect(try page.text("window.below").contains("runs well"))
+    #expect(try page.text("window.below").contains("is healthy"))
     page.end()
   }
 
@@ -146,7 +147,7 @@ struct TroublePageTests {
     #expect(try page.shows("5 members failed within 4 s", in: "#troubles"))
     try fail([-30, -20, 4, 5, 6])
     #expect(try page.shows("3 members failed within 2 s", in: "#troubles"))
-    #expect(try page.shows("2 members are gone without a word", in: "#troubles"))
+    #expect(try page.shows("2 members are not responding", in: "#troubles"))
     page.end()
   }
 
@@ -154,13 +155,13 @@ struct TroublePageTests {
   func stale() throws {
     let page = try PlayedPage("merlot", "syrah")
     let opacity = "getComputedStyle(document.querySelector('#stage')).opacity"
-    #expect(try page.shows("You see the present", in: "#when") && page.text(opacity) == "1")
+    #expect(try page.shows("Live", in: "#when") && page.text(opacity) == "1")
     try page.run("tell('silence', { since: now() - 5000 })")
     #expect(try page.shows("Last known: ", in: "#when"))
     #expect(try page.text("Number(\(opacity)) < 0.6") == "true")
     #expect(try page.text("document.title") == "(no answer) Grapevine")
     try page.run("tell('silence')")
-    #expect(try page.shows("You see the present", in: "#when") && page.text(opacity) == "1")
+    #expect(try page.shows("Live", in: "#when") && page.text(opacity) == "1")
     page.end()
   }
 
@@ -175,7 +176,7 @@ struct TroublePageTests {
     let shown = "[...document.querySelectorAll('#member-list .row')].filter((row) => !row.hidden).length"
     #expect(try blockUntil { try page.text(shown) == "2" })
     // The legend names the rings around members as well.
-    #expect(try page.shows("the page looks from here", in: "#key") && page.shows("chosen", in: "#key"))
+    #expect(try page.shows("this agent", in: "#key") && page.shows("selected", in: "#key"))
     page.end()
   }
 
@@ -195,9 +196,9 @@ struct TroublePageTests {
       try page.run("[0, \(repairs)].forEach((repairs, at) => tell('counters', \(counters)))")
     }
     try count(1)
-    #expect(try page.shows("runs well", in: "#troubles"))
+    #expect(try page.shows("is healthy", in: "#troubles"))
     try count(50)
-    #expect(try page.shows("25 % of messages had to be sent again", in: "#troubles"))
+    #expect(try page.shows("25 % of messages were retransmitted", in: "#troubles"))
     page.end()
   }
 
