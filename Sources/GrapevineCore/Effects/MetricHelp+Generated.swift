@@ -120,10 +120,10 @@ extension MetricHelp {
     events_lost Events that a reader of events() or members, or the logger, lost by falling behind.
     snapshots_written Times the members were written to the data directory.
     snapshot_failures Times the members could not be written; each is retried.
-    tuple_store_written Tuple records written to the store or deleted from it.
+    tuple_store_written Records written, and forgotten ones.
     tuple_store_batches Batches of changes committed to the store.
     tuple_store_failures Failed attempts to write a batch; each is retried. A rise means that the disk is full or failing.
-    tuple_store_pending Changes waiting to be written to disk, counting each key once per batch.
+    tuple_store_pending Changes that are not on the disk yet: one for each key of each batch.
     transport_datagrams_sent Datagrams that the operating system accepted for sending. The network may still lose them.
     transport_bytes_sent Total size of the datagrams that the operating system accepted, excluding UDP and IP headers.
     transport_datagrams_received Datagrams read from the network, including truncated datagrams.

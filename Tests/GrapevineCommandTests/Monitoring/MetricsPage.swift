@@ -11,6 +11,8 @@ struct MetricsPage {
     let help: String
     /// Whether the help text comes from the comment of a property.
     var isProperty: Bool = false
+    /// The name in `grapevine info --counters`.
+    var counter: String?
   }
 
   struct Section {
@@ -35,8 +37,11 @@ struct MetricsPage {
       sections[sections.count - 1].metrics.append(Self.metric(property, prefix: []))
     }
     try add("Application and data directory", nil, [], "Statistics", "Grapevine/Node/GossipNode.swift")
-    let agent: [Metric] = MetricHelp.agent.map {
-      Metric(name: $0.name, type: $0.name == "round_trip_seconds" ? "histogram" : "counter", help: $0.help)
+    let counters: [String: String] = ["messages_sent": "messagesSent", "lines_dropped": "linesDropped"]
+    let agent: [Metric] = MetricHelp.agent.map { name, help in
+      Metric(
+        name: name, type: counters[name] == nil ? "histogram" : "counter", help: help, counter: counters[name]
+      )
     }
     sections.append(Section(title: "Agent", introduction: "Only agents report these.", metrics: agent))
     try add(
@@ -110,10 +115,11 @@ struct MetricsPage {
   }
 
   private static func metric(_ property: CommentedDeclaration, prefix: [String]) -> Metric {
-    let family: OpenMetrics.Family = family(prefix + [name(of: property)])
+    let path: [String] = prefix + [name(of: property)]
+    let family: OpenMetrics.Family = family(path)
     return Metric(
-      name: family.name, type: family.type, help: property.paragraphs.joined(separator: " "), isProperty: true
-    )
+      name: family.name, type: family.type, help: property.paragraphs.joined(separator: " "),
+      isProperty: true, counter: path.joined(separator: "."))
   }
 
   /// The content of MetricHelp+Generated.swift.
@@ -138,13 +144,17 @@ struct MetricsPage {
   var text: String {
     var blocks: [String] = [Self.introduction]
     for section in sections {
-      let rows: [String] = section.metrics.map { metric in
-        let suffix: String = metric.type == "counter" ? "_total" : ""
-        return "| `grapevine_\(metric.name)\(suffix)` | \(metric.type) | \(metric.help) |"
+      let hasCounters: Bool = section.metrics.contains { $0.counter != nil }
+      let header: [String] = ["name", "type", "meaning"] + (hasCounters ? ["short name"] : [])
+      var rows: [[String]] = [header, header.map { _ in "---" }]
+      for metric in section.metrics {
+        let name: String = "`grapevine_\(metric.name)\(metric.type == "counter" ? "_total" : "")`"
+        let short: String = metric.counter.map { "`\($0)`" } ?? ""
+        rows.append([name, metric.type, metric.help] + (hasCounters ? [short] : []))
       }
       blocks.append("## " + section.title)
       if let introduction = section.introduction { blocks.append(introduction) }
-      blocks.append((["| name | type | meaning |", "|---|---|---|"] + rows).joined(separator: "\n"))
+      blocks.append(rows.map { "| \($0.joined(separator: " | ")) |" }.joined(separator: "\n"))
     }
     return blocks.joined(separator: "\n\n") + "\n"
   }
@@ -157,8 +167,7 @@ struct MetricsPage {
     dashboard, and the [glossary](glossary.md) defines the terms.
 
     A counter starts at 0 when the process starts, and a gauge is a current value. `grapevine info --counters` and
-    `GossipNode.statistics` show the counters under shorter names: for example, `grapevine_transport_receive_drops_total` is
-    `transport.receiveDrops`. To find such a name here, search for `receive_drops`.
+    `GossipNode.statistics` use the short names in the last column, such as `transport.receiveDrops`.
 
     This page is generated from comments in the source code. Run `make reference` to regenerate it.
     """

@@ -62,7 +62,7 @@ struct WebEndToEndTests {
       line in
       let words = line.dropFirst("# HELP grapevine_".count).split(separator: " ", maxSplits: 1)
       let name = words[0].replacing("_total", with: "").replacing("_", with: " ")
-      return words[1].dropLast().lowercased().replacing(":", with: "") == name && !name.hasPrefix("waiting ")
+      return words[1].dropLast().lowercased().replacing(":", with: "") == name
     }
     #expect(vague.isEmpty, "without a comment in the sources: \(vague)")
     let open = try web.get(

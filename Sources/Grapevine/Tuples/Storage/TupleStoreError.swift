@@ -36,7 +36,7 @@ public struct TupleStoreError: Error, Equatable, Sendable, CustomStringConvertib
 
 /// Counters of a node's store of tuples.
 public struct TupleStoreStatistics: Sendable, Equatable {
-  /// Tuple records written to the store or deleted from it.
+  /// Records written, and forgotten ones.
   public var written: UInt64 = 0
   /// Batches of changes committed to the store.
   public var batches: UInt64 = 0
@@ -44,7 +44,7 @@ public struct TupleStoreStatistics: Sendable, Equatable {
   public var failures: UInt64 = 0
   /// Why the last attempt failed; nil if it succeeded.
   public var lastFailure: String?
-  /// Changes waiting to be written to disk, counting each key once per batch.
+  /// Changes that are not on the disk yet: one for each key of each batch.
   public var pending = 0
 
   /// Creates counters, which are 0 by default.
