@@ -136,7 +136,7 @@ struct AlarmValueTests {
     try await withPostman { postman, system in
       try await postman.add(["failing"], at: .now)
       #expect(
-        await system.node.notices.first { $0.kind == .alarmFailed }?.description.contains("not repeated")
+        await system.node.notices.first { $0.kind == .alarmFailed }?.description.contains("not retried")
           == true)
     }
   }

@@ -29,6 +29,7 @@ struct SecretBytesTests {
     let stranger = try await GossipNode(
       .init(keys: ClusterKeys(secret: secret.reversed()), joinTimeout: .seconds(3), network: network))
     let error = await #expect(throws: JoinError.self) { try await stranger.join(founder.localEndpoint.text) }
-    #expect(error?.description.contains("\(founder.localEndpoint) has other keys than this node") == true)
+    #expect(
+      error?.description.contains("\(founder.localEndpoint) uses different keys than this member") == true)
   }
 }

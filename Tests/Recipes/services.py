@@ -190,7 +190,7 @@ def test_the_last_machine_serves_its_own_disk_and_takes_the_others_back(packages
         assert last.tuples() == {"schema": "42", "old": "1"} and not last.succeeds(
             "grapevine health --members 2"
         )
-        until(lambda: "serves the tuples of its store alone" in last.journal.read_text(), "it is logged")
+        until(lambda: "serves its saved tuples alone" in last.journal.read_text(), "it is logged")
         last.run("grapevine tuples remove old")
         each(machines[:2], lambda machine: machine.run("systemctl start grapevine"))
         agree(machines, {"schema": "42"})

@@ -36,6 +36,6 @@ struct FewFilesEndToEndTests {
       return listed.output.split(separator: "\n").count { $0.contains("alive") } >= members.count
     }
     #expect(hasAll)
-    #expect(contact.terminate().error.contains("allow more (ulimit -n"))
+    #expect(contact.terminate().error.contains("raise the limit (ulimit -n"))
   }
 }

@@ -43,7 +43,7 @@ struct KeepTests {
       ["-c", script, RunningProgram.grapevine.path, directory.file("data"), directory.file("lines")],
       program: URL(filePath: "/bin/sh")
     ).finish()
-    #expect(result.code == 0 && result.error.contains("only its newest"), "\(result)")
+    #expect(result.code == 0 && result.error.contains("only the newest"), "\(result)")
     #expect((150_000...600_000).contains(try directory.read("data/kept").count))
   }
 

@@ -20,8 +20,8 @@ struct TupleReportTests {
     world.run(120_000)
     #expect(
       refuser.notices.map(\.description) == [
-        "the tuple \"rules\\n\" has \(length) bytes, more than 100, so this member lacks that value: give all members the "
-          + "same valueLimit (--value-limit of agents)"
+        "the tuple \"rules\\n\" has \(length) bytes, more than 100, so this member refused that value: set the "
+          + "same valueLimit (agents: --value-limit) on all members"
       ])
   }
 

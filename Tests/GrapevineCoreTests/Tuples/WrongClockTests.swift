@@ -405,15 +405,15 @@ struct ClockNoticeTests {
       world.run(30_000)
     }
     let others =
-      "the clock of web-3 is 1 h 0 min ahead of this one's: its tuples are accepted here once both agree"
+      "the clock of web-3 is 1 h 0 min ahead of this member's clock: its tuples are refused here until the clocks agree"
     let own =
-      "this node's clock is 1 h 0 min ahead of its neighbours' clocks: tuples may wait until it is set right"
+      "this member's clock is 1 h 0 min ahead of its neighbours' clocks: tuples may not replicate until you correct it"
     #expect(said(members) == [[others], [others], [own]])
     members[2].clockError = 0
     world.run(30_000)
     #expect(
       said(members) == [
-        [others], [others], [own, "this node's clock agrees with its neighbours' clocks again"],
+        [others], [others], [own, "this member's clock agrees with its neighbours' clocks again"],
       ])
   }
 
@@ -446,11 +446,11 @@ struct ClockNoticeTests {
     members[2].clockError = 0
     try goOn()
     let own =
-      "this node's clock is 10 min 0 s behind its neighbours' clocks: tuples may wait until it is set right"
-    #expect(said([members[2]]) == [[own, "this node's clock agrees with its neighbours' clocks again"]])
+      "this member's clock is 10 min 0 s behind its neighbours' clocks: tuples may not replicate until you correct it"
+    #expect(said([members[2]]) == [[own, "this member's clock agrees with its neighbours' clocks again"]])
     members[0].clockError = 3_600_000
     try goOn()
-    #expect(members[2].notices.last?.description.contains("1 h 0 min ahead of this one's") == true)
+    #expect(members[2].notices.last?.description.contains("1 h 0 min ahead of this member's clock") == true)
   }
 
   @Test("A clock that is behind from the start is reported at its member and at its neighbours")
@@ -465,9 +465,9 @@ struct ClockNoticeTests {
     try world.publish("k", [1], by: members[0])
     world.run(60_000)
     let others =
-      "the clock of web-3 is 10 min 0 s behind this one's: tuples of others are accepted there once both agree"
+      "the clock of web-3 is 10 min 0 s behind this member's clock: it refuses other members' tuples until the clocks agree"
     let own =
-      "this node's clock is 10 min 0 s behind its neighbours' clocks: tuples may wait until it is set right"
+      "this member's clock is 10 min 0 s behind its neighbours' clocks: tuples may not replicate until you correct it"
     #expect(said(members + [late]) == [[others], [others], [own]])
   }
 
@@ -498,10 +498,10 @@ struct ClockNoticeTests {
     #expect(
       said(members) == [
         [
-          "the clock of web-2 is 10 min 0 s ahead of this one's: its tuples are accepted here once both agree"
+          "the clock of web-2 is 10 min 0 s ahead of this member's clock: its tuples are refused here until the clocks agree"
         ],
         [
-          "the clock of web-1 is 10 min 0 s behind this one's: tuples of others are accepted there once both agree"
+          "the clock of web-1 is 10 min 0 s behind this member's clock: it refuses other members' tuples until the clocks agree"
         ],
       ])
   }

@@ -66,7 +66,8 @@ struct NoticeTests {
     await #expect(throws: TupleStoreError.self) { try await node.tuples.publish("a", "1") }
     #expect(
       await notices.next()?.description
-        == "nothing is kept on this node's disk, and a restart would lose it: the disk is full: make room")
+        == "this member cannot write to its disk, so a restart would lose unsaved state: the disk is full: make room"
+    )
     storage.set { $0.isBroken = false }
     let later = await notices.next()
     #expect(later?.kind == .diskWorking)
