@@ -4,25 +4,27 @@ import GrapevineCore
 import GrapevineTransport
 
 extension GossipNode {
-  /// Answers questions with the results of a handler, until the node leaves or the task is cancelled.
+  /// Serves requests: replies to each request with the result of a handler, until the node leaves or the task
+  /// is cancelled.
   ///
   /// ```swift
   /// await node.answerQuestions { question in "you asked \(question.text)" }
   /// ```
   ///
-  /// Handlers run in child tasks. While all are busy, those whose asker has failed or timed out are cancelled. When the handler throws, the
-  /// question gets no answer, and the node gives the notice `answerFailed`.
+  /// Handlers run concurrently in child tasks. When `limit` handlers are running, the node cancels any
+  /// handler whose requester has failed or timed out. If a handler throws, the request receives no reply, and
+  /// the node reports the notice `answerFailed`.
   ///
   /// - Parameters:
-  ///   - limit: The most handlers that run at a time; 1 to 65,536.
-  ///   - handler: Returns bytes, text or a value.
+  ///   - limit: The maximum number of handlers that run at once; 1 to 65,536.
+  ///   - handler: Returns the reply as bytes, text or a typed value.
   public nonisolated(nonsending) func answerQuestions<Answer: MessageContent>(
     atOnce limit: Int = 64, _ handler: @escaping @Sendable (MemberQuestion) async throws -> Answer
   ) async {
     await answer(questions, atOnce: limit, question: { $0 }, handler)
   }
 
-  /// Answers the questions of one type; otherwise as ``answerQuestions(atOnce:_:)``.
+  /// Serves the requests of one type, like ``answerQuestions(atOnce:_:)``.
   public nonisolated(nonsending) func answerQuestions<Value: GossipMessage, Answer: MessageContent>(
     of type: Value.Type, atOnce limit: Int = 64,
     _ handler: @escaping @Sendable (TypedQuestion<Value>) async throws -> Answer
@@ -30,11 +32,13 @@ extension GossipNode {
     await answer(questions(of: type), atOnce: limit, question: { $0.question }, handler)
   }
 
-  /// Answers questions on the node's thread, until the node leaves or the task is cancelled; otherwise as
-  /// ``answerQuestions(atOnce:_:)``.
+  /// Serves requests like ``answerQuestions(atOnce:_:)``, but on the node's thread, for the lowest latency.
   ///
-  /// The handler must return within microseconds: the node does nothing else meanwhile. It receives the questions instead of
-  /// ``questions``, but not those of a type that has a reader. A later call ends this one.
+  /// The handler must return within microseconds, because the node cannot do anything else meanwhile. It
+  /// receives requests instead of ``questions``, except for requests of a type that has its own reader.
+  ///
+  /// The call returns when the node leaves, when the task is cancelled, or when a later call replaces the
+  /// handler.
   public func answerQuestionsInline<Answer: MessageContent>(
     _ handler: @escaping @Sendable (MemberQuestion) throws -> Answer
   ) async {

@@ -5,10 +5,12 @@ import GrapevineTransport
 
 // Subscriptions.
 extension GossipNode {
-  /// Subscribes to a topic. Its messages are delivered by `messages`, or to a reader of this topic alone.
+  /// Subscribes to a topic until you call ``unsubscribe(_:)``.
   ///
-  /// - Parameter topic: 1 to 255 bytes of UTF-8, the same on every member.
-  /// - Throws: `TopicError`; nothing changed.
+  /// The topic's messages appear in `messages`, or in `messages(topic:)` while you read that sequence.
+  ///
+  /// - Parameter topic: The topic, 1 to 255 bytes of UTF-8. Publishers must use exactly the same bytes.
+  /// - Throws: `TopicError` if the node cannot subscribe. Its subscriptions are then unchanged.
   public func subscribe(_ topic: String) throws(TopicError) {
     try Array(topic.utf8).withUnsafeBufferPointer { bytes throws(TopicError) in
       try client.driver.node.subscribe(UnsafeRawBufferPointer(bytes))
@@ -16,36 +18,39 @@ extension GossipNode {
     client.driver.didSubscribe(to: Array(topic.utf8))
   }
 
-  /// Ends a subscription. Messages that were delivered before can still be read.
+  /// Unsubscribes from a topic. You can still read the messages that were already delivered.
   public func unsubscribe(_ topic: String) {
     Array(topic.utf8).withUnsafeBufferPointer { client.driver.node.unsubscribe(UnsafeRawBufferPointer($0)) }
   }
 
-  /// Returns the messages of one topic, typed ones as bytes with their tag. While an iterator exists, it
-  /// receives them instead of `messages`.
+  /// Returns the messages of one topic. It only filters, so call ``subscribe(_:)`` too.
+  ///
+  /// While an iterator exists, the topic's messages do not appear in `messages`. Typed messages are not
+  /// decoded: their payload includes the tag.
   public nonisolated func messages(topic: String) -> TopicMessages {
     TopicMessages(inbox: client.inbox, topic: topic)
   }
 
-  /// Returns the typed messages of one kind in one topic.
+  /// Returns the messages of one type in one topic, decoded. It only filters, so call ``subscribe(_:)`` too.
   public nonisolated func messages<Value: GossipMessage>(
     of _: Value.Type, topic: String
   ) -> TypedMessages<Value> {
     TypedMessages(inbox: client.inbox, topic: topic)
   }
 
-  /// Returns a topic for sending and receiving, with the order of this node's messages in it.
+  /// Returns a handle to publish and subscribe to a topic. `order` applies to the messages that you publish
+  /// through the handle.
   public nonisolated func topic(_ name: String, order: MessageOrder = .unordered) -> Topic {
     Topic(node: self, name: name, order: order)
   }
 }
 
-/// A topic as one node uses it. It keeps the node alive.
+/// A handle to publish and subscribe to one topic. It holds a strong reference to the node.
 public struct Topic: Sendable {
   private let node: GossipNode
-  /// Its name.
+  /// The name of the topic.
   public let name: String
-  /// The order of the messages that are sent by it.
+  /// The ordering guarantee for messages that you publish through this handle.
   public let order: MessageOrder
 
   init(node: GossipNode, name: String, order: MessageOrder) {
@@ -54,7 +59,7 @@ public struct Topic: Sendable {
     self.order = order
   }
 
-  /// Broadcasts bytes, text or a value in it; see `GossipNode.broadcast(_:topic:order:level:)`.
+  /// Publishes bytes, text or a typed value to the topic; see `GossipNode.broadcast(_:topic:order:level:)`.
   public nonisolated(nonsending) func broadcast(_ content: some MessageContent) async throws {
     try await node.broadcast(content, topic: name, order: order)
   }
@@ -62,23 +67,24 @@ public struct Topic: Sendable {
   /// Subscribes to the topic.
   public func subscribe() async throws { try await node.subscribe(name) }
 
-  /// Ends the subscription.
+  /// Unsubscribes from the topic.
   public func unsubscribe() async { await node.unsubscribe(name) }
 
-  /// Its messages; see `GossipNode.messages(topic:)`.
+  /// The topic's messages; see `GossipNode.messages(topic:)`.
   public var messages: TopicMessages { node.messages(topic: name) }
 
-  /// Returns its typed messages of one kind. A loop subscribes, as a loop over the topic itself does.
+  /// Returns the topic's messages of one type, decoded. Iterating over them subscribes to the topic.
   public func messages<Value: GossipMessage>(of type: Value.Type) -> TypedMessages<Value> {
     TypedMessages(inbox: node.client.inbox, topic: name, subscription: self)
   }
 }
 
 extension Topic: AsyncSequence {
-  /// Creates an iterator over ``messages`` that subscribes to the topic with its first call.
+  /// Creates an iterator over ``messages`` that subscribes to the topic when you request the first message.
   ///
-  /// The subscription outlasts the loop, unlike that of ``GossipNode/subscription(_:includesOwn:)``. When it fails, the loop ends and the node reports a notice; call
-  /// ``subscribe()`` first to get the error.
+  /// Unlike ``GossipNode/subscription(_:includesOwn:)``, the subscription remains after the loop exits. If
+  /// subscribing fails, the loop finishes and the node reports a notice. To catch the error instead, call
+  /// ``subscribe()`` first.
   public func makeAsyncIterator() -> Iterator {
     Iterator(unsubscribed: self, messages: messages.makeAsyncIterator())
   }
@@ -124,31 +130,33 @@ extension TopicError: CustomStringConvertible {
   /// The cause, and the remedy.
   public var description: String {
     switch self {
-    case .invalidLength: "a topic has 1 to 255 bytes of UTF-8"
-    case .tooMany(let limit): "the node is subscribed to \(limit) topics, its limit: unsubscribe from one"
+    case .invalidLength: "a topic must be 1 to 255 bytes of UTF-8"
+    case .tooMany(let limit):
+      "the node has reached its limit of \(limit) subscribed topics: unsubscribe from a topic"
     }
   }
 }
 
-/// The messages of one topic that a node delivers, in the order of delivery.
+/// The messages of one topic, in delivery order.
 public struct TopicMessages: AsyncSequence, Sendable {
   /// A message of the topic.
   public struct Element: DatedMessage, Sendable {
-    /// The member that broadcast it.
+    /// The process instance that broadcast the message.
     public let sender: MemberID
-    /// Its number among the sender's messages of its level.
+    /// The sequence number, counted for each sender and delivery level.
     public let sequence: UInt64
-    /// The delivery level it was sent with.
+    /// The delivery guarantee that the sender chose.
     public let level: DeliveryLevel
-    /// Whether it is a typed message: a tag and its encoded value, see `MessageEnvelope`.
+    /// Whether the payload is a typed message, consisting of a tag and an encoded value; see
+    /// `MessageEnvelope`.
     public let isTagged: Bool
-    /// Its bytes.
+    /// The raw bytes of the message.
     public let payload: [UInt8]
-    /// When it was sent, in coarse units; see `sentAt`.
+    /// When the message was sent, in coarse units; see `sentAt`.
     public let sentTime: CoarseTime
-    /// Whether it is history, or may be a repetition.
+    /// Flags that mark the message as history or as a possible duplicate.
     public let traits: DeliveryTraits
-    /// The topic it was sent in; nil when it was sent to all members.
+    /// The message's topic; nil if it was broadcast without a topic.
     public let topic: String?
 
     init(_ message: ClaimedMessage) {
@@ -157,9 +165,9 @@ public struct TopicMessages: AsyncSequence, Sendable {
       (sentTime, traits) = (message.record.sentAt, message.record.arrival.traits)
     }
 
-    /// Returns the value of a typed message of this type; nil for any other message.
+    /// Decodes the payload as the given type. Returns nil if the payload is not a message of that type.
     ///
-    /// - Throws: `CodingFailure` when the tag is this type's and the body does not fit it.
+    /// - Throws: `CodingFailure` if the tag matches the type but the value cannot be decoded.
     public func decode<Value: GossipMessage>(_ type: Value.Type) throws(CodingFailure) -> Value? {
       isTagged ? try MessageEnvelope.decode(type, from: payload) : nil
     }
@@ -168,7 +176,7 @@ public struct TopicMessages: AsyncSequence, Sendable {
   let inbox: Inbox
   let topic: String
 
-  /// Creates an iterator, which from now on has a claim on the messages of the topic.
+  /// Creates an iterator. From now on, the node queues the topic's messages for it.
   public func makeAsyncIterator() -> Iterator { Iterator(inbox, topic) }
 
   /// Waits for messages.
@@ -209,7 +217,7 @@ extension ClaimedReading {
 extension DrivenNode {
   /// Subscribes to a topic.
   ///
-  /// - Throws: `TopicError`; nothing changed.
+  /// - Throws: `TopicError` if the node cannot subscribe. Its subscriptions are then unchanged.
   public func subscribe(_ topic: String) throws(TopicError) {
     try Array(topic.utf8).withUnsafeBufferPointer { bytes throws(TopicError) in
       try driver.node.subscribe(UnsafeRawBufferPointer(bytes))
@@ -217,7 +225,7 @@ extension DrivenNode {
     driver.didSubscribe(to: Array(topic.utf8))
   }
 
-  /// Ends a subscription.
+  /// Unsubscribes from a topic.
   public func unsubscribe(_ topic: String) {
     Array(topic.utf8).withUnsafeBufferPointer { driver.node.unsubscribe(UnsafeRawBufferPointer($0)) }
   }

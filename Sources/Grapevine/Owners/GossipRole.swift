@@ -5,7 +5,7 @@ import GrapevineTransport
 import Synchronization
 
 extension GossipNode {
-  /// Returns a role: the members that offer it, and which of them owns each key.
+  /// Returns a role, which shards keys across the members that offer the role.
   ///
   /// ```swift
   /// let caches = try await node.role("cache")
@@ -13,8 +13,8 @@ extension GossipNode {
   /// if let owner = caches.owner(of: "user/7") { print(await node.members.label(of: owner.id)) }
   /// ```
   ///
-  /// - Parameter name: 1 to 200 bytes of UTF-8.
-  /// - Throws: `ConfigurationError` for another length.
+  /// - Parameter name: The name of the role, 1 to 200 bytes of UTF-8.
+  /// - Throws: `ConfigurationError` if the name is empty or too long.
   public func role(_ name: String) throws(ConfigurationError) -> GossipRole {
     try Self.check(role: name)
     return client.roles.role(name, driver: client.driver) { GossipRole(name, of: self) }
@@ -32,11 +32,16 @@ extension GossipNode {
   package var offeredRoles: [String] { client.roles.offered.map(\.name) }
 }
 
-/// The members that offer a role, as this node knows them. It does not keep the node alive.
+/// A group of members that divide keys among themselves, so that each key has one owner.
 ///
-/// This is no consensus: two nodes may disagree while news travels, and in a partition each side owns every key.
+/// A member joins the group by calling ``offer()``. Any node can look up the owner of a key.
+///
+/// Ownership is not based on consensus. Two nodes may disagree while a change spreads, and during a partition
+/// each side assigns every key to its own members.
+///
+/// A role does not hold a strong reference to its node.
 public final class GossipRole: Sendable {
-  /// Its name.
+  /// The name of the role.
   public let name: String
   let ownership: Mutex<Ownership>
   /// The tasks that wait for a change.
@@ -58,24 +63,29 @@ public final class GossipRole: Sendable {
 
   deinit { wakeNode() }
 
-  /// The members that offer the role now. Suspected members are among them.
+  /// The current assignment of keys to the members that offer the role, including suspected members.
   public var placement: KeyPlacement { ownership.withLock { $0.placement } }
 
-  /// The present placement, and then each new one. A slow reader receives the latest. Ends when the node leaves.
+  /// The current placement, followed by each new placement. A slow reader skips to the latest. The sequence
+  /// finishes when the node leaves.
   public var placements: some AsyncSequence<KeyPlacement, Never> & Sendable { Placements(role: self) }
 
-  /// Returns the owner of a key; nil when no member offers the role.
+  /// Returns the owner of a key; nil if no member offers the role.
   public func owner(of key: String) -> KeyOwner? { placement.owner(of: key) }
 
-  /// Returns up to `count` members for a key: its owner, and then those that would follow it.
+  /// Returns up to `count` members for a key: its owner, followed by its successors in the order in which
+  /// they would take over.
   public func owners(of key: String, count: Int) -> [KeyOwner] { placement.owners(of: key, count: count) }
 
-  /// Makes this node one of the members, until `withdraw` or until it leaves. Waits until the node is ready.
+  /// Offers the role, so that this node owns a share of the keys until it calls `withdraw` or leaves.
   ///
-  /// - Throws: `TupleError` when the offer cannot be published; `CancellationError`.
+  /// This method first waits until the node is ready.
+  ///
+  /// - Throws: `TupleError` if the offer cannot be published, or `CancellationError`.
   public func offer() async throws { _ = try await offer(rules) }
 
-  /// Ends this node's offer. It returns when its instances have ended, or after `handoverTimeout`.
+  /// Stops offering the role. Returns when the role's entities and jobs on this node have stopped, or after
+  /// `handoverTimeout`.
   public func withdraw() async {
     change { ownership in
       isSuspended.store(false, ordering: .sequentiallyConsistent)

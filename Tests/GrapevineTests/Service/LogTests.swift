@@ -33,7 +33,7 @@ struct LogTests {
     for await _ in node.topic("") { Issue.record("an empty topic has no messages") }
     #expect(await node.notices.first { _ in true }?.kind == .topicRefused)
     await node.leave()
-    #expect(log.first("a topic has 1 to 255 bytes")?.metadata["kind"] == "topicRefused")
+    #expect(log.first("a topic must be 1 to 255 bytes")?.metadata["kind"] == "topicRefused")
   }
 
   @Test func `the log reports what a data directory held, and tuples that end with the last member`()
