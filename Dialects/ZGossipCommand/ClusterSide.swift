@@ -40,18 +40,18 @@ struct ClusterOptions: Sendable {
     Option(
       name: "--join", placeholder: "ADDR", value: .list,
       help:
-        "A member of a cluster of Grapevine, HOST:PORT or a multiaddress: its tuples and those of zgossip appear in each "
-        + "other; may be given several times"),
+        "A seed of a Grapevine cluster, HOST:PORT or a multiaddress. Tuples are then replicated "
+        + "between that cluster and zgossip. Repeatable"),
     Option(
       name: "--cluster-bind", placeholder: "HOST:PORT", value: .text(default: "0.0.0.0:0"),
-      help: "The UDP address of this node in that cluster; without --join it founds one"),
+      help: "This node's UDP address in the Grapevine cluster. Without --join, bootstraps a new cluster"),
     Option(
       name: "--cluster", placeholder: "NAME", value: .text(default: ""),
-      help: "The name of that cluster, which all of its members must give"),
+      help: "The name of the Grapevine cluster, which must be the same on all members"),
     Option(
       name: "--cluster-keys", placeholder: "FILE", value: .text(default: ""),
-      help: "The file of that cluster's keys, which is read at the start",
-      defaultText: "none: nothing is sealed"),
+      help: "The key file of the Grapevine cluster, which is read at startup",
+      defaultText: "no encryption"),
   ]
 }
 

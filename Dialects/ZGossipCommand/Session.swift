@@ -143,7 +143,8 @@ actor Session {
       await node.close(within: code == ExitCode.success ? options.linger : .zero)
       if isEndOfInput, options.linger > .zero, await node.didEndUnconfirmed {
         log(
-          "warning: other nodes may lack tuples, since --linger ran out. Check the connections, or raise it")
+          "warning: other nodes may be missing tuples, because --linger expired. Check the connections, or raise it"
+        )
       }
       await printer?.value
     }

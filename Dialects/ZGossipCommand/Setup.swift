@@ -30,7 +30,7 @@ struct Setup {
     do throws(ConfigurationError) {
       try configuration.engine.validate()
     } catch {
-      throw SetupFailure(description: "grapevine zgossip: the limits cannot be: \(error)")
+      throw SetupFailure(description: "grapevine zgossip: invalid limits: \(error)")
     }
     try readKeys()
   }

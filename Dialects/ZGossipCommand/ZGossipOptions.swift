@@ -59,7 +59,7 @@ struct ZGossipOptions: Sendable {
       let time = Duration.seconds(arguments.seconds("--lifetime"))
       lifetime = arguments.has("--renew") ? .renewed(every: time) : .expires(after: time)
     } else if arguments.has("--renew") {
-      throw Self.table.failure("--renew needs the time of --lifetime")
+      throw Self.table.failure("--renew requires --lifetime")
     }
     capacity = arguments.has("--capacity") ? arguments.integer("--capacity") : nil
     valueLimit = arguments.has("--value-limit") ? arguments.integer("--value-limit") : nil
@@ -103,19 +103,20 @@ struct ZGossipOptions: Sendable {
   static let table = CommandLineTable(
     name: "zgossip",
     summary: """
-      Runs a node of zgossip: all nodes that are connected, those of CZMQ among them, come to hold the same
-      tuples. Lines of standard input publish tuples and ask for them; every change is printed.
+      Runs a zgossip node. All connected nodes, including CZMQ's, converge on the same tuples (key-value
+      pairs). Lines of standard input publish and query tuples, and every change is printed.
       """,
     options: connectionOptions + ClusterOptions.options + tupleOptions + outputOptions,
     notes: notes,
     exitCodes: [
       (
         ExitCode.success,
-        "ended by a signal, by quit, at the end of input (--exit-at-end), or when nobody reads the output"
+        "stopped by a signal, by quit, at the end of input (--exit-at-end), or because the output was "
+          + "closed"
       ),
-      (ExitCode.failure, "an endpoint, a file of settings or a key cannot be used"),
-      (ExitCode.usage, "the command line cannot be understood"),
-      (ExitCode.interrupted, "ended at once by a second signal"),
+      (ExitCode.failure, "an endpoint, a configuration file or a key is unusable"),
+      (ExitCode.usage, "invalid command line"),
+      (ExitCode.interrupted, "interrupted by a second signal"),
     ],
     example: """
       grapevine zgossip --bind tcp://127.0.0.1:5670
@@ -127,111 +128,112 @@ struct ZGossipOptions: Sendable {
     Option(
       name: "--bind", placeholder: "ENDPOINT", value: .list,
       help:
-        "Listen at tcp://HOST:PORT or ipc://PATH; tcp://*:* takes a free port of all addresses; may be given several times"
+        "Listen at tcp://HOST:PORT or ipc://PATH. tcp://*:* picks a free port on all addresses. Repeatable"
     ),
     Option(
       name: "--connect", placeholder: "ENDPOINT", value: .list,
-      help: "Connect to a node, again whenever the connection is lost; may be given several times"),
+      help: "Connect to a node, and reconnect whenever the connection is lost. Repeatable"),
     Option(
       name: "--config", placeholder: "FILE", value: .text(default: ""),
       help:
-        "A file of settings as CZMQ's zgossip reads it; what it binds and connects comes before --bind and --connect; "
-        + "when it changes, its server/timeout counts a second later",
+        "Read a configuration file in CZMQ's zgossip format. Its endpoints are bound and connected "
+        + "before --bind and --connect. A change to its server/timeout applies within about a second",
       defaultText: "none"),
     Option(
       name: "--set", placeholder: "PATH=VALUE", value: .list,
-      help: "A setting, as if the file said so, such as server/timeout=3000; may be given several times"),
+      help: "Set a configuration value, such as server/timeout=3000. Repeatable"),
     Option(
       name: "--curve-keys", placeholder: "FILE", value: .text(default: ""),
       help:
-        "The certificate file with our own keys, or the one beside it whose name ends with _secret: what --bind listens at is encrypted by CURVE, "
-        + "and --connect proves them with --curve-server",
+        "This node's CURVE certificate file, or the matching file whose name ends with _secret. "
+        + "Encrypts the --bind endpoints, and authenticates --connect together with --curve-server",
       defaultText: "the secret key in GRAPEVINE_CURVE_SECRET, or none"),
     Option(
       name: "--curve-new", placeholder: "FILE", value: .text(default: ""),
-      help: "Write new keys to a file that is not there yet, print the public one, and end",
+      help: "Write a new key pair to a new file, print the public key, and exit",
       defaultText: "none"
     ),
     Option(
       name: "--curve-server", placeholder: "KEY", value: .list,
       help: "The public key of the nodes that --connect reaches, 40 characters",
-      defaultText: "the one in GRAPEVINE_CURVE_SERVER, or none"),
+      defaultText: "the key in GRAPEVINE_CURVE_SERVER, or none"),
     Option(
       name: "--curve-allow", placeholder: "KEY", value: .list,
-      help: "The public key of a client to let in, with --curve-keys; may be given several times",
-      defaultText: "all that know the node's public key"),
+      help: "With --curve-keys, admit the client with this public key. Repeatable",
+      defaultText: "any client that knows the node's public key"),
   ]
 
   private static let tupleOptions = [
     Option(
       name: "--publish", placeholder: "KEY=VALUE", value: .list,
-      help: "A tuple to publish at the start; may be given several times"),
+      help: "Publish this tuple at startup. Repeatable"),
     Option(
       name: "--lifetime", placeholder: "TIME", value: .time(0.001...315_360_000, default: 60),
       help:
-        "Time after which what this node publishes expires at nodes of Grapevine; others keep it for ever",
-      defaultText: "none: it stays until it is removed"),
+        "The TTL of the tuples that this node publishes. They expire on Grapevine nodes only; other "
+        + "nodes store them forever",
+      defaultText: "no TTL"),
     Option(
       name: "--renew", value: .flag,
       help:
-        "With --lifetime, write the tuples again in time while this node runs: they expire when it is gone"),
+        "Renew the --lifetime of the tuples while this node runs, so that they expire only after it exits"),
     Option(
       name: "--capacity", placeholder: "N", value: .integer(16...1 << 24, default: TupleRules().capacity),
       help:
-        "Tuples held at most, removed ones that are remembered among them; counts before server/limit/tuples"),
+        "The maximum number of tuples, including tombstones. Overrides server/limit/tuples"),
     Option(
       name: "--value-limit", placeholder: "BYTES",
       value: .integer(1...1 << 24 - 1, default: TupleRules().valueLimit),
-      help: "The longest value of a tuple; all nodes choose the same; counts before server/limit/value"),
+      help: "The maximum size of a value. Must be the same on all nodes. Overrides server/limit/value"),
   ]
 
   private static let outputOptions = [
-    Option(name: "--json", value: .flag, help: "Print one JSON object a line"),
+    Option(name: "--json", value: .flag, help: "Print one JSON object per line"),
     Option(
       name: "--quiet", value: .flag,
-      help: "Print no changes and nothing of what happens besides, only answers and errors"),
+      help: "Print only replies and errors, without changes and events"),
     Option(
       name: "--status", placeholder: "TIME", value: .time(0.1...86_400, default: 10),
-      help: "Print the number of tuples after each such time", defaultText: "never"),
+      help: "Print the number of tuples at this interval", defaultText: "never"),
     Option(
-      name: "--exit-at-end", value: .flag, help: "End when standard input ends; otherwise go on"),
+      name: "--exit-at-end", value: .flag, help: "Exit when standard input ends"),
     Option(
       name: "--linger", placeholder: "TIME", value: .time(0...3_600, default: 5),
-      help: "Time that what was published has to go out at the end"),
+      help: "How long to wait at exit for published tuples to be sent"),
   ]
 
   private static let notes = """
-    Input, a line each, in UTF-8 or UTF-16 with any line ends:
+    Input, one command per line, in UTF-8 or UTF-16 with any line ends:
       KEY=VALUE          Publish a tuple; the key ends at the first equals sign
       publish KEY VALUE  The same; the key ends at the first space, and the value is the rest of the line
       unpublish KEY      Remove a tuple, here and at all nodes of Grapevine; others keep theirs
       get KEY            Print a tuple
-      list [PREFIX]      Print all tuples, or those whose keys begin so
+      list [PREFIX]      Print all tuples, or those whose keys begin with PREFIX
       status             Print the number of tuples
       port               Print the TCP port of the endpoint bound last
       connect ENDPOINT   Connect, as --connect
       bind ENDPOINT      Listen, as --bind
       configure FILE     Read a file of settings and do what it says, as --config; also load FILE
-      set PATH VALUE     Change a setting: server/timeout counts at once, others in the file of save
+      set PATH VALUE     Change a setting: server/timeout applies immediately, others only in the file of save
       save FILE          Write the settings to a file
-      quit               End
+      quit               Exit
     Commands may be in capitals, as zgossip's manual has them. A line whose first word looks like a misspelt command,
     or like one of another store, publishes nothing; in quotes, it is a tuple: "SEND buffer=64". A line that cannot be
     understood or done is answered on standard error, and the node goes on. Keys have 1 to 255 bytes, and neither they
     nor values may contain a NUL byte.
 
-    Output, a line each: BOUND ENDPOINT for each endpoint bound and then PORT N, the TCP port of the last one (0 where
+    Output, one event per line: BOUND ENDPOINT for each endpoint bound and then PORT N, the TCP port of the last one (0 where
     there is none, -1 when it could not be bound); DELIVER KEY VALUE, REMOVED KEY and EXPIRED KEY for changes, this
     node's own among them; LOST N when so many changes were not printed because the output was not read in time (list
-    has the present tuples). Answers are TUPLE KEY VALUE, NONE KEY where there is no such tuple, END N behind a list
-    of so many, STATUS N, PORT N, BOUND ENDPOINT, CONNECTING ENDPOINT and SAVED FILE. JOINED ADDRESS says where this
+    has the current tuples). Answers are TUPLE KEY VALUE, NONE KEY where there is no such tuple, END N after a list
+    of N tuples, STATUS N, PORT N, BOUND ENDPOINT, CONNECTING ENDPOINT and SAVED FILE. JOINED ADDRESS says where this
     node is in the cluster of --join. Spaces of keys and control characters are shown as \\xNN.
 
     JSON: {"event": ...}, which is the first word in lower case, with endpoint, port, tuples, count, file or key, value
     and version; an error on standard error is an object here too, with message and, where it has one, the number of
     the line. A key that is not UTF-8 is keyHex, such a value valueBase64.
 
-    SIGINT (Ctrl-C) and SIGTERM make the node hand over what others lack, for as long as --linger says, and exit; a
-    second one ends it at once.
+    SIGINT (Ctrl-C) and SIGTERM start a graceful shutdown: the node sends what other nodes are missing,
+    for up to --linger, and exits. A second signal makes it exit immediately.
     """
 }

@@ -155,7 +155,7 @@ class BlockingRunner:
         await done.wait(deadline + _GRACE)
         if results:
             return results[0]
-        raise errors.pop() if errors else Unconfirmed("no answer has come: the write may have been done")
+        raise errors.pop() if errors else Unconfirmed("no response: the write may have been applied")
 
     def spawn(self, work: Work) -> None:
         process: int = os.getpid()

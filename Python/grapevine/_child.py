@@ -72,7 +72,7 @@ class Child:
     @property
     def complaint(self) -> str:
         """Why it has ended."""
-        return self._complaint or f"the agent has ended with the code {self._code}"
+        return self._complaint or f"the agent exited with code {self._code}"
 
     def has_ended(self) -> bool:
         if self in _unreaped:

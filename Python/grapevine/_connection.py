@@ -137,12 +137,12 @@ class Connection:
         """Returns the next lines, of which there may be none."""
         self._is_torn = False
         if not await self._wait(deadline, self._socket, bool(self._outgoing)):
-            raise Silent("the agent does not answer")
+            raise Silent("the agent does not respond")
         return self._receive()
 
     async def wait(self, deadline: float, writes: bool) -> None:
         if not await self._wait(deadline, self._socket, writes):
-            raise Silent("the agent does not answer")
+            raise Silent("the agent does not respond")
 
     def send_from(self, unsent: bytearray) -> None:
         """Sends and removes bytes in one step: see `_ledger`."""

@@ -98,7 +98,7 @@ class Link:
         if not self.keeps_open:
             connection = self.connect()
         if not checked((await connection.ask([b"health\n"], deadline))[0])["ready"]:
-            raise ConnectionError("it has not joined its cluster, or lacks tuples")
+            raise ConnectionError("it has not joined its cluster, or is missing tuples")
         return connection if self.keeps_open else self.connect()
 
     async def retry(self, step: Callable[[], Awaitable[Result]], deadline: float) -> Result:
@@ -187,4 +187,4 @@ def is_premature(answer: Answer) -> bool:
 def check_unsent(error: BaseException) -> None:
     """Raises Unconfirmed if a connection has failed after a write, which `retry` must not repeat."""
     if isinstance(error, OSError) and not isinstance(error, (NotSent, TimeoutError)):
-        raise Unconfirmed(f"{error.strerror or error}: the write may have been done") from None
+        raise Unconfirmed(f"{error.strerror or error}: the write may have been applied") from None

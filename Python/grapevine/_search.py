@@ -62,5 +62,5 @@ def check_listener(connection: _socket.socket, path: str) -> None:
         is_shared: bool = bool(parent.st_mode & stat.S_ISGID) and parent.st_gid == status.st_gid
         if parent.st_mode & stat.S_IWOTH and not is_sticky and not is_shared:
             raise Error(
-                f"another user ({user}) listens at {path}, and was asked nothing: all users can write to "
+                f"another user ({user}) listens at {path}, so no request was sent: all users can write to "
                 f"{entry.parent}, so give the agent a socket elsewhere")

@@ -42,7 +42,7 @@ def _private_folder() -> Path:
             folder.mkdir(0o700, exist_ok=True)
             if _is_private(folder):
                 return folder
-    raise Error(f"{folders[0]} is no private folder of this user: set XDG_RUNTIME_DIR to one")
+    raise Error(f"{folders[0]} is not a private directory of this user: set XDG_RUNTIME_DIR to one")
 
 
 def _is_private(folder: Path) -> bool:
@@ -73,7 +73,7 @@ class Seat:
         folder: Path = self.input.parent
         folder.mkdir(0o700, exist_ok=True)
         if not _is_private(folder):
-            raise PermissionError(f"{folder} is no private folder of this user")
+            raise PermissionError(f"{folder} is not a private directory of this user")
         with no_forks(), _open(folder / "start.lock", "w", os.O_WRONLY | os.O_CREAT) as lock:
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
             return step()

@@ -46,7 +46,7 @@ class AsyncStream(Generic[Event]):
             finally:
                 self._has_reader = False
             if not self._feed.events and time.monotonic() >= deadline:
-                raise TimeoutError("no event has come in time")
+                raise TimeoutError("timed out waiting for an event")
         raise StopAsyncIteration
 
     def close(self) -> None:

@@ -22,7 +22,9 @@ enum Main {
       #if os(Linux)
         // Swift's CommandLine reads the arguments there.
         guard access("/proc/self/cmdline", R_OK) == 0 else {
-          Standard.error("grapevine: no arguments can be read without /proc: mount it, as containers do\n")
+          Standard.error(
+            "grapevine: cannot read the command line because /proc is not mounted: mount it, as containers do\n"
+          )
           return ExitCode.failure
         }
       #endif

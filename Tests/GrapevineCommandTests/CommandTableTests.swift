@@ -34,7 +34,7 @@ struct CommandTableTests {
     #expect(message("members") == nil)
     #expect(message("member") == "unknown command \"member\"; did you mean members?")
     #expect(message("tupels") == "unknown command \"tupels\"; did you mean tuples?")
-    #expect(message("frobnicate")?.contains("allowed are agent, members") == true)
+    #expect(message("frobnicate")?.contains("the commands are agent, members") == true)
   }
 
   @Test(

@@ -36,20 +36,20 @@ struct DialectEndToEndTests {
   func refusals() throws {
     let named = try RunningProgram(["agent", "--dialect", "gossip-python", "--name", "x"]).finish()
     #expect(named.code == 64)
-    #expect(named.error.contains("--name means nothing with --dialect gossip-python"))
+    #expect(named.error.contains("--name is not supported with --dialect gossip-python"))
     let unknown = try RunningProgram(["agent", "--dialect", "carrier-pigeon"]).finish()
     #expect(unknown.code == 64)
     let unbound = try RunningProgram(["agent", "--dialect", "clojure-gossip"]).finish()
     #expect(unbound.code == 1)
-    #expect(unbound.error.contains("must be one address that others reach"))
+    #expect(unbound.error.contains("must be one address that peers can reach"))
   }
 
   @Test("an option of one system is refused with another, and without any")
   func foreignOptions() throws {
     let other = try RunningProgram(["agent", "--dialect", "pittacus", "--lease", "60"]).finish()
-    #expect(other.code == 64 && other.error.contains("--lease means nothing with --dialect pittacus"))
+    #expect(other.code == 64 && other.error.contains("--lease is not supported with --dialect pittacus"))
     let none = try RunningProgram(["agent", "--copies", "3"]).finish()
-    #expect(none.code == 64 && none.error.contains("--copies means nothing without --dialect clojure-gossip"))
+    #expect(none.code == 64 && none.error.contains("--copies requires --dialect clojure-gossip"))
   }
 
   @Test("a line that fits --message-max-size reaches an agent without that option")
@@ -136,7 +136,7 @@ struct DialectEndToEndTests {
     _ = (member.terminate(), program.terminate())
     for wrong in [["--length-prefix"], ["--dialect", "pittacus", "--length-prefix"]] {
       let end = try RunningProgram(["agent"] + wrong).finish()
-      #expect(end.code == 64 && end.error.contains("--length-prefix means nothing with"))
+      #expect(end.code == 64 && end.error.contains("--length-prefix is not supported with"))
     }
   }
 

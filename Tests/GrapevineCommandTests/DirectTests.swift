@@ -235,7 +235,7 @@ struct DirectEndToEndTests {
     #expect(direct.contains("for you alone"))
 
     let counted = try grapevine("send", "--count", "60", "for all")
-    #expect(counted.code == 0 && counted.output.hasSuffix("2 of 2 other members have it\n"), "\(counted)")
+    #expect(counted.code == 0 && counted.output.hasSuffix("2 of 2 other members received it\n"), "\(counted)")
     for one in running.dropFirst() {
       let line = try #require(one.line(with: "\"delivery\""))
       #expect(line.contains("for all"))
@@ -277,7 +277,7 @@ struct DirectEndToEndTests {
     #expect(second["topic"]?.text == "news" && second["payload"]?.text == "small")
 
     let counted = try grapevine("send", "--count", "60", "--file", file)
-    #expect(counted.code == 0 && counted.output.hasSuffix("2 of 2 other members have it\n"), "\(counted)")
+    #expect(counted.code == 0 && counted.output.hasSuffix("2 of 2 other members received it\n"), "\(counted)")
     running[0].say("\(long)\n")
     let taken = try #require(running[0].line(with: "\"broadcast\""))
     let length = try JSONReader.read(Array(taken.utf8)[...])["length"]?.count

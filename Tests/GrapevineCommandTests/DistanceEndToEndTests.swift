@@ -39,9 +39,10 @@ struct DistanceEndToEndTests {
     let table = try run(["members", "--near", "--agent", path])
     #expect(table.output.contains("DISTANCE") && table.output.contains(" ms ± "), "\(table)")
     let nobody = try run(["rtt", "nobody", "--agent", path], until: 3)
-    #expect(nobody.code == 3 && nobody.error.contains("no member is called \"nobody\""), "\(nobody)")
+    #expect(
+      nobody.code == 3 && nobody.error.contains("no member has the name or address \"nobody\""), "\(nobody)")
     let list = try run(["members", "--near", "nobody", "--agent", path], until: 3)
-    #expect(list.code == 3 && list.error.contains("no member is called \"nobody\""), "\(list)")
+    #expect(list.code == 3 && list.error.contains("no member has the name or address \"nobody\""), "\(list)")
     cluster.end()
   }
 
@@ -69,7 +70,7 @@ struct DistanceEndToEndTests {
     let other = try WatchedAgent(["--name", "b"], join: try first.address())
     #expect(first.wait { $0.contains { $0["change"]?.text == "joined" } })
     let info = try run(["info", "--agent", path]).output
-    #expect(info.contains(#/regions +eu 1; give --region also to b\n/#), "\(info)")
+    #expect(info.contains(#/regions +eu 1; --region is missing on b\n/#), "\(info)")
     for agent in [other, first] {
       agent.signal(SIGTERM)
       #expect(agent.finish().code == 0)

@@ -110,7 +110,7 @@ struct EndToEndTests {
     let lost = try RunningProgram(["simulate", try write("latency matrix nowhere.csv")]).finish()
     #expect(lost.code == 1 && lost.error.contains(":1: found \"nowhere.csv\", which does not exist"))
     let mixed = try RunningProgram(["simulate", file, "--nodes", "5"]).finish()
-    #expect(mixed.code == 64 && mixed.error.contains("--nodes with a scenario"))
+    #expect(mixed.code == 64 && mixed.error.contains("--nodes cannot be used with a scenario"))
   }
 
   @Test("a port in use is exit 1, a bad option exit 64")

@@ -29,7 +29,7 @@ struct JoinObstacleTests {
   @Test("nobody listens, only connections get through, or datagrams get no answer")
   func reasons() throws {
     let nobody = try error(joining: "127.0.0.1:9")
-    #expect(nobody.contains("no contact answered (127.0.0.1:9): nobody listens there"), "\(nobody)")
+    #expect(nobody.contains("no seed responded (127.0.0.1:9): nobody listens there"), "\(nobody)")
     let streams = try agent(["--transport", "tcp", "--control", "none"])
     let blocked = try error(joining: streams.address)
     #expect(blocked.contains("datagrams do not: use --transport auto"), "\(blocked)")

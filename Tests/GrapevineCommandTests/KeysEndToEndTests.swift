@@ -85,11 +85,11 @@ struct KeysEndToEndTests {
     }
     let early = try keys("use", new)
     #expect(
-      early.code == 2 && early.error.contains("these members lack \(new) or do not answer: a, b, c"),
+      early.code == 2 && early.error.contains("these members are missing \(new) or do not respond: a, b, c"),
       "\(early)")
     #expect(try keys("install", place.file("new")).code == 0)
     let sealing = try keys("retire", old)
-    #expect(sealing.code == 2 && sealing.error.contains("seal with \(old)"), "\(sealing)")
+    #expect(sealing.code == 2 && sealing.error.contains("encrypt with \(old)"), "\(sealing)")
     for step in [["use", new], ["retire", old]] { #expect(try keys(step[0], step[1]).code == 0) }
     let all = try keys("list")
     #expect(all.code == 0 && !all.output.contains(old), "\(all)")
@@ -100,14 +100,14 @@ struct KeysEndToEndTests {
     #expect(try place.run("send", "--count", "5", "hello", "--agent", place.file("a.sock")).code == 0)
     third.freeze()
     let silent = try keys("list")
-    #expect(silent.code == 2 && silent.output.contains("did not answer"), "\(silent)")
+    #expect(silent.code == 2 && silent.output.contains("did not respond"), "\(silent)")
     third.signal(SIGCONT)
     // It may have counted as failed meanwhile.
     #expect(first.wait { $0.last(of: [away], isOneOf: MembershipEndToEndTests.living) })
     third.signal(SIGTERM)
     #expect(third.finish().code == 0)
     #expect(first.wait { $0.contains { $0["change"]?.text == "left" } })
-    #expect(try keys("use", new).error.contains("these members are away, and can rejoin only with"))
+    #expect(try keys("use", new).error.contains("these members are offline, and can rejoin only with"))
     for agent in [first, second] { agent.signal(SIGTERM) }
     for agent in [first, second] { #expect(agent.finish().code == 0) }
   }

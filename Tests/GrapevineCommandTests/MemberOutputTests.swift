@@ -123,8 +123,8 @@ struct MemberOutputTests {
     #expect(try !accepts(["--tag", "a=1", "--status", "alive"]))
     for (line, text) in [
       (["--tag", "=x"], "--tag is \"=x\"; it must be KEY or KEY=VALUE"),
-      (["--status", "dead"], "--status has \"dead\"; allowed are alive, suspect, failed, left"),
-      (["--status", "alive,"], "--status has \"\"; allowed are alive, suspect, failed, left"),
+      (["--status", "dead"], "--status has \"dead\"; expected one of: alive, suspect, failed, left"),
+      (["--status", "alive,"], "--status has \"\"; expected one of: alive, suspect, failed, left"),
     ] {
       #expect(throws: UsageError(command: "members", message: text)) { try accepts(line) }
     }
@@ -168,9 +168,9 @@ struct MemberOutputTests {
         ["--datagram-size", "541", "--keys", "k", "--identity", "i"],
         "--datagram-size must be at least 542 with --keys and --identity"
       ),
-      (["--tag", "x"], "--tag: found \"x\"; a tag is KEY=VALUE"),
-      (["--tag", "=x"], "--tag: found \"=x\"; a tag is KEY=VALUE"),
-      (["--tag", "x=", "--tag", "x=1"], "--tag: found \"x\" twice; each key is allowed once"),
+      (["--tag", "x"], "--tag: invalid tag \"x\": expected KEY=VALUE"),
+      (["--tag", "=x"], "--tag: invalid tag \"=x\": expected KEY=VALUE"),
+      (["--tag", "x=", "--tag", "x=1"], "--tag: the tag \"x\" is given twice"),
       (
         ["--tag", "x=\(long)"],
         "--tag: the tags need 303 bytes, including two for each tag; a member has at most 256"

@@ -68,7 +68,9 @@ struct NetworkEndToEndTests {
       for member in [other, agent] { member.signal(SIGTERM) }
       _ = other.finish()
       let ended = agent.finish()
-      #expect(ended.error.contains("eth0 has another address: this agent is at 10.77.0.2:7040"), "\(ended)")
+      #expect(
+        ended.error.contains("the address of eth0 has changed: this agent is now at 10.77.0.2:7040"),
+        "\(ended)")
     }
   }
 
@@ -102,7 +104,8 @@ struct NetworkEndToEndTests {
       #expect(try end(["--bind", "127.0.0.1:0", "--join", "10.77.0.1:9", "--check"]).code == 0)
       let nowhere = try end(["--bind", "eth7:7011"])
       #expect(
-        nowhere.code == 1 && nowhere.error.contains("no interface and no host is called \"eth7\""),
+        nowhere.code == 1
+          && nowhere.error.contains("\"eth7\" is neither a network interface nor a known host"),
         "\(nowhere)")
     }
   }

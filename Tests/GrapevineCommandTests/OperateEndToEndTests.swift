@@ -221,7 +221,8 @@ struct OperateEndToEndTests {
     #expect(try place.run("tags", "remove", "zone", at: "a").code == 0)
     #expect(try place.run("tags", "remove", "zone", at: "a").code == 3)
     #expect(try place.run("tags", "set", "role", at: "a").code == 64)
-    #expect(try place.run("tags", "set", "region=eu", at: "a").error.contains("start it again with --region"))
+    #expect(
+      try place.run("tags", "set", "region=eu", at: "a").error.contains("restart the agent with --region"))
     end(first)
     let (second, _) = try place.agent("a", line)
     #expect(try place.run("tags", at: "a").output == "new=1\nrole=db\n")
@@ -286,7 +287,7 @@ struct OperateEndToEndTests {
     #expect(try place.run("send", "--count", "5s", "hello", at: "a").code == 0)
     deaf.freeze()
     let result = try place.run("send", "--count", "500ms", "anybody?", at: "a")
-    #expect(result.code == 2 && result.error.contains("not known to have it: c\n"), "\(result)")
+    #expect(result.code == 2 && result.error.contains("not confirmed by: c\n"), "\(result)")
     deaf.signal(SIGCONT)
     end(first, second, deaf)
   }

@@ -64,17 +64,20 @@ struct TuplesCallTests {
   @Test(
     "invalid arguments are refused before an agent is contacted",
     arguments: [
-      (.put, ["k"], "VALUE is missing; it is text, --file FILE, or - for standard input"),
-      (.put, ["k", "v", "--file", "f"], "found VALUE and --file; one is allowed"),
+      (.put, ["k"], "VALUE is missing: pass text, --file FILE, or - for standard input"),
+      (.put, ["k", "v", "--file", "f"], "VALUE and --file cannot be combined"),
       (
-        .put, ["k", "v", "--expires", "1s", "--ephemeral"], "found --expires and --ephemeral; one is allowed"
+        .put, ["k", "v", "--expires", "1s", "--ephemeral"], "--expires and --ephemeral cannot be combined"
       ),
       (.put, ["k", "v", "--expires", "soon"], "--expires is \"soon\"; it must be a time such as 500ms"),
       (
         .put, ["k", "v", "--expires", "0s"],
         "--expires is \"0s\"; it must be a time such as 500ms, 30s, 5m, 12h or 7d, at least 1ms"
       ),
-      (.put, ["k", "v", "--if-absent", "--if-version", version], "found --if-absent and --if-version"),
+      (
+        .put, ["k", "v", "--if-absent", "--if-version", version],
+        "--if-absent and --if-version cannot be combined"
+      ),
       (
         .put, ["k", "v", "--if-version", "7"],
         "--if-version is \"7\"; it must be a version such as 1764547200000.0@"
@@ -83,7 +86,7 @@ struct TuplesCallTests {
       (.get, ["f", "--hex"], "KEY is \"f\"; with --hex it must be pairs of hexadecimal digits"),
       (.get, [String(repeating: "k", count: 256)], "KEY has 256 bytes; a key has at most 255"),
       (.remove, ["k", "--if-absent"], "unknown option \"--if-absent\""),
-      (.watch, ["p", "--key", "k"], "found PREFIX and --key; one is allowed"),
+      (.watch, ["p", "--key", "k"], "PREFIX and --key cannot be combined"),
       (.count, ["p"], "unexpected argument \"p\""),
       (.backup, [], "FILE is missing"), (.restore, [""], "FILE is empty"),
     ] as [(TuplesVerb, [String], String)])

@@ -174,7 +174,7 @@ struct TuplesOutputTests {
       try run(.restore, ["b"], [end + "0}"])
         == Outcome(
           output: Array(
-            "3 tuples were written, 2 as in the backup, 1 left out: their time is over, or they ended with their agent\n"
+            "3 tuples were written, 2 unchanged, 1 skipped as expired or ephemeral\n"
               .utf8), code: 0))
     let damaged = try run(
       .restore, ["b", "--dry-run"], ["{\"event\":\"damagedTuple\",\"key\":\"k\"}", end + "1}"])

@@ -159,7 +159,7 @@ struct UnixEndToEndTests {
       (["--bind", "unix:/tmp/a/70000"], 64, "65535"),
       (["--bind", "unix:/tmp/a", "--advertise", "127.0.0.1:1"], 64, "--advertise"),
       (["--join", "unix:/tmp/a/x"], 1, "wrong kind"), (["--join", "unix:/tmp/a/70000"], 64, "65535"),
-      (["--bind", "unix:/nowhere/at/all"], 1, "cannot be made"),
+      (["--bind", "unix:/nowhere/at/all"], 1, "cannot be created"),
       (["--bind", "unix:/tmp/" + String(repeating: "long", count: 30)], 1, "symbolic link"),
     ] as [([String], Int32, String)])
   func refused(line: [String], code: Int32, text: String) throws {

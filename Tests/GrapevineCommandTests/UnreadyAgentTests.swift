@@ -18,7 +18,7 @@ struct UnreadyAgentTests {
     sender.say("last words\n")
     for child in [sender, idle] { child.sayNoMore() }
     let end = idle.finish()
-    #expect(end.code == 1 && end.error.contains("the input has ended"), "\(end)")
+    #expect(end.code == 1 && end.error.contains("standard input ended"), "\(end)")
     contact.signal(SIGCONT)
     #expect(sender.finish().code == 0)
     #expect(contact.wait { $0.contains { $0["payload"]?.text == "last words" } })

@@ -87,14 +87,14 @@ struct ArgumentTests {
       (["--count"], "--count needs a value; write --count N"),
       (["--to", "--loud"], "--to needs a value, before \"--loud\""),
       (["--to", "--count=2"], "--to needs a value, before \"--count=2\""),
-      (["--loud=yes"], "--loud takes no value; found \"--loud=yes\""),
+      (["--loud=yes"], "--loud takes no value, but got \"--loud=yes\""),
       (
         ["--nope"],
-        "unknown option \"--nope\"; allowed are --count, --share, --kind, --to, --loud, --help"
+        "unknown option \"--nope\"; expected one of: --count, --share, --kind, --to, --loud, --help"
       ),
       (
         ["stray\u{1b}"],
-        "unexpected argument \"stray?\"; allowed are --count, --share, --kind, --to, --loud, --help"
+        "unexpected argument \"stray?\"; expected one of: --count, --share, --kind, --to, --loud, --help"
       ),
     ])
   func refusals(line: [String], message: String) {
@@ -129,8 +129,13 @@ struct ArgumentTests {
     #expect(arguments.operand == "a b.txt" && arguments.integer("--count") == 2 && arguments.has("--loud"))
     #expect(try table.parse([])?.operand == nil)
     #expect(table.help.contains("[OPTION]... [FILE]\n") && table.help.contains("What to read"))
-    let allowed = "allowed are --count, --share, --kind, --to, --loud, --help"
-    #expect(throws: UsageError(command: "try", message: "found \"b\" besides \"a\"; allowed is one FILE")) {
+    let allowed = "expected one of: --count, --share, --kind, --to, --loud, --help"
+    #expect(
+      throws: UsageError(
+        command: "try",
+        message:
+          "expected one FILE, but got the extra argument \"b\": put text that contains spaces in quotes")
+    ) {
       try table.parse(["a", "b"])
     }
     #expect(throws: UsageError(command: "try", message: "unknown option \"-a\"; \(allowed)")) {
@@ -160,7 +165,8 @@ struct ArgumentTests {
     let dashed = try #require(try table.parse(["--loud", "--", "--loud", "--help"]))
     #expect(dashed.operands == ["--loud", "--help"])
     #expect(throws: UsageError(command: "try", message: "KEY is missing")) { try table.parse(["--loud"]) }
-    let message = "found \"c\" besides \"a\" and \"b\"; allowed is one KEY and one VALUE"
+    let message =
+      "expected one KEY and one VALUE, but got the extra argument \"c\": put text that contains spaces in quotes"
     #expect(throws: UsageError(command: "try", message: message)) { try table.parse(["a", "b", "c"]) }
   }
 

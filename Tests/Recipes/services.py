@@ -318,7 +318,7 @@ def test_a_machine_that_missed_a_change_of_the_key_is_named_and_does_not_serve_a
         machines = deploy(network, packages)
         off = machines[2]
         switch_off(off, machines[:2])
-        assert off.name in change_key(machines[0]).split("are away")[-1].splitlines()[0]
+        assert off.name in change_key(machines[0]).split("are offline")[-1].splitlines()[0]
         assert not off.succeeds("systemctl start grapevine")
         until(lambda: "keys" in off.journal.read_text(), "the cause is logged")
         assert "alone" not in off.journal.read_text()
@@ -343,7 +343,7 @@ def test_an_exclusion_names_a_machine_that_is_off_which_then_returns_without_the
             assert [machine.as_agent(line)[0] for machine in good] == [0, 0]
         lost.run("grapevine tuples put foreign 1")
         assert (
-            off.name in good[0].attempt("grapevine keys list --all")[1].split("are away")[-1].splitlines()[0]
+            off.name in good[0].attempt("grapevine keys list --all")[1].split("are offline")[-1].splitlines()[0]
         )
         mend_keys(off, good[0])
         off.run("systemctl start grapevine")

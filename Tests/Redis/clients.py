@@ -113,7 +113,7 @@ def subscribers_are_counted_at_all_agents(cluster):
     # A busy machine may miss the second for the answers.
     until(lambda: client("PUBSUB", "NUMSUB", *channels) == wanted)
     removal = [cluster.program, "tags", "--agent", agents[1].control, "remove", "grapevine.redis"]
-    assert "follows --redis" in subprocess.run(removal, capture_output=True, text=True).stderr
+    assert "is set by --redis" in subprocess.run(removal, capture_output=True, text=True).stderr
     before = agents[0].counters()
     cluster.cut([agents[2]])
     count = encode("PUBSUB", "NUMSUB", channels[200], "new")

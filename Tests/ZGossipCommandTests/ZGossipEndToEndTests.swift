@@ -68,7 +68,7 @@ struct ZGossipEndToEndTests {
     ])
     node.sayNoMore()
     let ended = node.finish()
-    #expect(ended.code == 0 && ended.error.contains("other nodes may lack tuples"), "\(ended)")
+    #expect(ended.code == 0 && ended.error.contains("other nodes may be missing tuples"), "\(ended)")
   }
 
   @Test("lines from an editor of Windows publish the same tuples")
@@ -168,7 +168,7 @@ struct ZGossipEndToEndTests {
     #expect(holder.terminate().code == 0)
     for (line, text) in [
       (["--publish", "x"], "--publish is \"x\"; it must be KEY=VALUE"),
-      (["--curve-server", "x"], "it must be a public key"), (["--renew"], "--renew needs"),
+      (["--curve-server", "x"], "it must be a public key"), (["--renew"], "--renew requires"),
       (["stray"], "unexpected argument"),
     ] {
       let ended = try RunningProgram.zgossip(line).finish()

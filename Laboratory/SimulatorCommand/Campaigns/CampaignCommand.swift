@@ -34,16 +34,16 @@ enum CampaignCommand<Tally: CampaignTally> {
       name: "simulate \(Tally.Subject.flag)",
       summary: summary,
       options: SeedRange.options(runs: runs, most: 10_000_000) + options + [
-        Option(name: "--short", value: .flag, help: "Small and short runs, as the tests have them"),
-        Option(name: "--trace", value: .flag, help: "Print everything that happens; for one run"),
-        Option(name: Tally.Subject.flag, value: .flag, help: "What this is"),
+        Option(name: "--short", value: .flag, help: "Small, short runs, as in the tests"),
+        Option(name: "--trace", value: .flag, help: "Print every event. Requires a single run"),
+        Option(name: Tally.Subject.flag, value: .flag, help: "Selects this simulation"),
       ],
       notes: notes,
       exitCodes: [
         (ExitCode.success, kept),
         (ExitCode.failure, "the simulation could not be set up"),
         (ExitCode.broken, broken),
-        (ExitCode.usage, "the command line cannot be understood"),
+        (ExitCode.usage, "invalid command line"),
       ],
       example: "grapevine simulate \(Tally.Subject.flag) --runs 1000")
   }
@@ -56,7 +56,7 @@ enum CampaignCommand<Tally: CampaignTally> {
     guard let arguments = try table.parse(list) else { return Standard.output(table.help) }
     let seeds = try SeedRange(arguments, table)
     guard !arguments.has("--trace") || seeds.runs == 1 else {
-      throw table.failure("found --trace with \(seeds.runs) runs; it is for one")
+      throw table.failure("--trace requires a single run, but got \(seeds.runs)")
     }
     var subject = Tally.Subject(seed: 0, isShort: arguments.has("--short"))
     adjust(&subject, arguments)

@@ -10,8 +10,8 @@ enum LifeCommand {
   static let table = CampaignCommand<LifeTally>.table(
     summary: """
       Runs a small cluster in virtual time through ordinary events: rolling deploys, short-lived senders, members that are
-      away, power cuts, wrong clocks, full disks, settings that are written and removed. After each quiet time it checks
-      every member: the settings, the messages, the members, free space in tables, idle traffic and steps.
+      offline, power failures, wrong clocks, full disks, tuples that are written and removed. After each quiet time it checks
+      every member: the tuples, the messages, the members, free space in tables, idle traffic and steps.
       """,
     runs: 1_000,
     options: [

@@ -7,9 +7,9 @@ import GrapevineSimulator
 enum MessageCommand {
   static let table: CommandLineTable = CampaignCommand<MessageTally>.table(
     summary: """
-      Runs 3 to 12 members in virtual time that send messages of 1 byte to 4 MiB, steadily and in floods, while some read
+      Runs 3 to 12 members in virtual time that send messages of 1 byte to 4 MiB, steadily and at maximum load, while some read
       slowly, pause, leave, crash, restart, are deployed or meet another cluster; then checks that each message arrived
-      once, or was reported as lost when no neighbour could have kept it.
+      once, or was reported as lost when no neighbour had retained it.
       """,
     runs: 1_000,
     notes: "Docs/concepts.md says what is promised, and Docs/simulator.md what is checked.",

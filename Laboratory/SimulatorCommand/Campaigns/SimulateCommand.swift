@@ -8,13 +8,13 @@ enum SimulateCommand {
   static let table = CommandLineTable(
     name: "simulate",
     summary: """
-      Runs a cluster in virtual time on a network that loses, doubles, damages and reorders datagrams,
-      splits and heals, while nodes crash and restart; then checks that everything arrived exactly once.
-      A scenario file says other networks, faults and expectations.
+      Runs a cluster in virtual time on a network that loses, duplicates, corrupts and reorders datagrams,
+      partitions and heals, while nodes crash and restart; then checks that everything arrived exactly once.
+      A scenario file describes other networks, faults and expectations.
       """,
     options: clusterOptions + SeedRange.options(runs: 1, most: 1_000_000) + otherOptions,
     operands: [
-      Operand(name: "SCENARIO", help: "A file that says what happens and what is expected; see below")
+      Operand(name: "SCENARIO", help: "A file that describes the events and the expected results; see below")
     ],
     notes: """
       The same seed gives the same run on every machine, to the byte: its trace, a hash over everything that
@@ -31,7 +31,7 @@ enum SimulateCommand {
       (ExitCode.success, "every run kept every promise, or was as expected"),
       (ExitCode.failure, "the scenario cannot be read or understood, or the simulation not be set up"),
       (ExitCode.broken, "at least one run broke a promise, or was not as expected"),
-      (ExitCode.usage, "the command line cannot be understood"),
+      (ExitCode.usage, "invalid command line"),
     ],
     example: """
       grapevine simulate --nodes 200 --loss 0.3 --runs 100
@@ -45,13 +45,15 @@ enum SimulateCommand {
     Option(
       name: "--messages", placeholder: "N", value: .integer(1...100_000, default: 100),
       help:
-        "Reliable messages that are broadcast during the faults; a tenth as many best-effort ones besides"),
+        "The number of reliable messages to broadcast during the faults, plus a tenth as many "
+        + "best-effort messages"),
     Option(
       name: "--senders", placeholder: "N", value: .integer(1...100_000, default: 5),
       help: "Nodes that broadcast, in bursts"),
     Option(
       name: "--fanout", placeholder: "N", value: .integer(1...56, default: 8),
-      help: "Push to so many neighbours by rumour mongering; with few, repair has to reach the others",
+      help:
+        "Push to this many neighbours by rumour mongering. With few, repair must reach the remaining nodes",
       defaultText: "along Plumtree's tree"),
     Option(
       name: "--loss", placeholder: "P", value: .real(0...0.95, default: 0.3),
@@ -61,7 +63,7 @@ enum SimulateCommand {
       help: "Crashes as a share of the nodes, 0 to 0.9; half of them restart"),
     Option(
       name: "--partitions", placeholder: "N", value: .integer(0...10, default: 2),
-      help: "Times that the network splits and heals, 0 to 10"),
+      help: "The number of network partitions, each of which heals, 0 to 10"),
   ]
 
   private static let otherOptions: [Option] = [
@@ -71,16 +73,16 @@ enum SimulateCommand {
       help: "Reproduce the papers' tables instead; 'grapevine simulate --papers --help' explains it"),
     Option(
       name: TupleCampaign.flag, value: .flag,
-      help: "Put the map of tuples to the test instead; 'grapevine simulate --tuples --help' explains it"),
+      help: "Test the key-value map instead; 'grapevine simulate --tuples --help' explains it"),
     Option(
       name: OrderCampaign.flag, value: .flag,
-      help: "Put topics and order to the test instead; 'grapevine simulate --order --help' explains it"),
+      help: "Test topics and ordering instead; 'grapevine simulate --order --help' explains it"),
     Option(
       name: LifeCampaign.flag, value: .flag,
-      help: "Have a cluster live for days or months instead; 'grapevine simulate --life --help' explains it"),
+      help: "Simulate days or months of operation instead; 'grapevine simulate --life --help' explains it"),
     Option(
       name: RegionsCommand.flag, value: .flag,
-      help: "Count what crosses oceans instead; 'grapevine simulate --regions --help' explains it"),
+      help: "Measure cross-region traffic instead; 'grapevine simulate --regions --help' explains it"),
   ]
 
   /// The options that a scenario leaves to the command line.
@@ -101,7 +103,8 @@ enum SimulateCommand {
         arguments.has($0.name) && !scenarioOptions.contains($0.name)
       }) {
         throw table.failure(
-          "found \(option.name) with a scenario; allowed are \(scenarioOptions.joined(separator: ", "))")
+          "\(option.name) cannot be used with a scenario; only \(scenarioOptions.joined(separator: ", ")) can"
+        )
       }
       guard let scenario = read(file) else { return ExitCode.failure }
       Batch.run(ScenarioWork(scenario, isJSON: isJSON), seeds)

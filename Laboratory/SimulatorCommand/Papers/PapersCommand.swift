@@ -19,7 +19,7 @@ enum PapersCommand {
     options: [
       Option(
         name: "--only", placeholder: "TABLE", value: .list,
-        help: "Run this table alone; may be given several times"),
+        help: "Run this table alone. Repeatable"),
       Option(
         name: "--seeds", placeholder: "N", value: .integer(1...1_000_000, default: 1),
         help: "Runs of each experiment", defaultText: "as many as each table asks for"),
@@ -47,7 +47,7 @@ enum PapersCommand {
       (ExitCode.success, "every row is reached"),
       (ExitCode.failure, "the report or the output cannot be written"),
       (ExitCode.broken, "at least one row is not reached"),
-      (ExitCode.usage, "the command line cannot be understood"),
+      (ExitCode.usage, "invalid command line"),
       (ExitCode.interrupted, "interrupted; what is complete was printed"),
     ],
     example: "grapevine simulate --papers --report papers.html")

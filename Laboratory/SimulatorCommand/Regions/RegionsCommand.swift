@@ -12,8 +12,8 @@ enum RegionsCommand {
   static let table = CommandLineTable(
     name: "simulate --regions",
     summary: """
-      Runs clusters with members in six regions of the world, without trouble, with one region cut off for a minute, and
-      with half of all members killed. Prints the copies of a message that cross between regions, and its time to all.
+      Runs clusters with members in six regions of the world, without trouble, with one region isolated for a minute, and
+      with half of all members killed. Prints the copies of a message that cross between regions, and its latency to all members.
       """,
     options: [
       Option(
@@ -25,8 +25,8 @@ enum RegionsCommand {
       Option(name: "--seed", placeholder: "N", value: .integer(0...Int.max, default: 1), help: "The seed"),
       Option(
         name: "--jobs", placeholder: "N", value: .integer(1...256, default: SeedRange.cores),
-        help: "Runs at the same time", defaultText: "the number of cores, \(SeedRange.cores) here"),
-      Option(name: flag, value: .flag, help: "What this is"),
+        help: "The number of parallel runs", defaultText: "the number of cores, \(SeedRange.cores) here"),
+      Option(name: flag, value: .flag, help: "Selects this simulation"),
     ],
     notes: """
       One member sends a message a second, 80 in all, from the 40th second on; where members measure who is near, from
@@ -38,7 +38,7 @@ enum RegionsCommand {
       (ExitCode.success, "every message arrived once everywhere"),
       (ExitCode.failure, "the simulation could not be set up"),
       (ExitCode.broken, "a message was lost, damaged or delivered twice"),
-      (ExitCode.usage, "the command line cannot be understood"),
+      (ExitCode.usage, "invalid command line"),
     ],
     example: "grapevine simulate --regions --members 20")
 

@@ -124,7 +124,7 @@ actor Agent {
       try await node.join(contacts)
       hasJoined = true
       if let fault = DirectoryCluster(options)?.record() {
-        log.complain("the cluster's name is not recorded: \(fault)")
+        log.complain("the cluster's name could not be saved: \(fault)")
       }
       await startRedis()
       Task { await tellReadiness(of: node) }
@@ -162,7 +162,7 @@ actor Agent {
   private func abandonJoin() async {
     let cause: String = await reason(of: JoinError.noContactAnswered(options.contacts))
     guard !isEnding else { return }
-    log.complain(.error, "the input has ended before the agent has joined: " + Terminal.printable(cause))
+    log.complain(.error, "standard input ended before the agent joined: " + Terminal.printable(cause))
     await end(ExitCode.failure)
   }
 
@@ -174,7 +174,7 @@ actor Agent {
     }
     if let own = options.memory?.limit, let group = AgentMemory.ofControlGroup()?.limit, group < own {
       log.complain(
-        "--memory is \(own) bytes, but the control group allows only \(group): lower it, or leave it out")
+        "--memory is \(own) bytes, but the cgroup allows only \(group): lower or omit it")
     }
     var setup = AgentSetup(options, isTrial: false)
     for condition in AgentSetup.Condition.allCases { try setup.meet(condition) }
@@ -182,8 +182,8 @@ actor Agent {
     try options.keptPolicy.write(policy)
     if policy.acceptsPlain {
       log.complain(
-        "this agent accepts plain datagrams (\(policy.name)), so hosts without a key can join: continue with "
-          + "'grapevine keys policy' up to require-sealed")
+        "this agent accepts unencrypted datagrams (\(policy.name)), so hosts without a key can join: "
+          + "continue with 'grapevine keys policy' up to require-sealed")
     }
     return setup
   }
@@ -206,7 +206,8 @@ actor Agent {
       InterfaceAddress.others(among: contacts, than: own)
     }
     if others?.isEmpty == true, !contacts.isEmpty {
-      log.write(.info, "the only contact is this agent itself: it founds a cluster, or returns to its own")
+      log.write(
+        .info, "the only seed is this agent itself, so it bootstraps a new cluster or rejoins its saved one")
     }
     return others ?? contacts
   }
@@ -231,19 +232,20 @@ actor Agent {
     guard let node, let obstacle = await JoinObstacle.found(by: node, at: contacts) else {
       return "\(error)" + wayToServeAlone
     }
-    return "no contact answered (\(contacts.joined(separator: ", "))): \(obstacle)" + wayToServeAlone
+    return "no seed responded (\(contacts.joined(separator: ", "))): \(obstacle)" + wayToServeAlone
   }
 
   /// The advice for an agent that has stored tuples, and would not serve them without its contacts.
   private var wayToServeAlone: String {
     guard options.node.core.servesAloneAfter == nil, case .loaded? = node?.tupleRecovery else { return "" }
-    return ". If the others are lost, --serve-alone-after lets this agent serve its stored tuples"
+    return
+      ". If the other members are gone permanently, --serve-alone-after lets this agent serve its stored tuples"
   }
 
   /// Returns why a contact refused this agent, with the key's name for comparison.
   private func text(of refusal: Notice) -> String {
     guard refusal.kind == .otherKeys, let key = keys?.sealing else { return refusal.description }
-    return "\(refusal.description); the key here is \(key)"
+    return "\(refusal.description); this agent's key is \(key)"
   }
 
   /// Returns the exit code for an error. A service is restarted unless it is `ExitCode.usage`.
@@ -355,8 +357,8 @@ actor Agent {
     let count = await node.tuplesAtRisk
     guard count > 0 else { return nil }
     return
-      "this agent has no neighbour and no store, so its \(counted(count, "tuple")) may end with it: start it with --data to "
-      + "keep tuples"
+      "this agent has no neighbour and no store, so its \(counted(count, "tuple")) may be lost when "
+      + "it exits: start it with --data to persist tuples"
   }
 
   /// Leaves the cluster, prints the remaining output and ends the process; only the first call counts.

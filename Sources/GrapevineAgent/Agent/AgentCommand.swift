@@ -14,325 +14,294 @@ package enum AgentCommand {
   package static let table = CommandLineTable(
     name: "agent",
     summary: """
-      Runs one member of a cluster. It broadcasts each line of standard input, and prints the messages of other members.
+      Runs one member of a cluster. The agent broadcasts each line of standard input, and prints the
+      messages that it receives.
       """,
     options: [
       Option(
         name: "--bind", placeholder: "HOST:PORT", value: .text(default: "0.0.0.0:0"),
         help:
-          "The UDP address to bind to, or a network interface such as eth0:7946, whose address it follows; port 0 picks a free one. Or unix:DIRECTORY[/NUMBER]: Unix sockets in a directory, "
-          + "for agents of one machine that share it; without a number, the lowest that is free"),
+          "Listen on this UDP address. Port 0 picks a free port. With a network interface, such as "
+          + "eth0:7946, the agent follows changes of its address. unix:DIRECTORY[/NUMBER] uses Unix "
+          + "sockets in a directory that agents on one machine share; NUMBER defaults to the lowest free "
+          + "one"),
       Option(
         name: "--join", placeholder: "ADDR", value: .list,
         help:
-          "A member to join through, HOST:PORT, a multiaddress, or unix:DIRECTORY/NUMBER; srv:NAME, whose SRV records name "
-          + "members; or \"lan\", which finds members with the same --cluster on the local network, by multicast; may be "
-          + "given several times",
-        defaultText: "none: found a cluster, or with --data return to it"),
+          "Join the cluster through this seed: HOST:PORT, a multiaddress, unix:DIRECTORY/NUMBER, "
+          + "srv:NAME for DNS SRV records, or \"lan\" for multicast discovery of local members with the "
+          + "same --cluster. Repeatable",
+        defaultText: "start a new cluster, or rejoin the one saved in --data"),
       Option(
         name: "--join-timeout", placeholder: "TIME", value: .time(0.1...3_600, default: 15, isEndless: true),
         help:
-          "Time after which joining fails when no contact answers, or forever; until then names are looked up again",
-        defaultText: "15 s; with --dialect and --exit-at-end 5 s"
+          "Fail if no seed responds within TIME. 'forever' keeps trying. Host names are resolved again "
+          + "while the agent waits",
+        defaultText: "15 s, or 5 s with --dialect and --exit-at-end"
       ),
       Option(
         name: "--wait-for-contacts", value: .flag,
         help:
-          "A new cluster is ready only once every contact of --join is a member. Then all machines can have the same options, and "
-          + "none begins an empty cluster while the others are silent"),
+          "Wait for every --join seed to be a member before a new cluster becomes ready. All machines "
+          + "can then use the same options, and none bootstraps an empty cluster while the other seeds are "
+          + "unreachable"),
       Option(
         name: "--serve-alone-after", placeholder: "TIME", value: .time(15...3_600, default: 15),
         help:
-          "When contacts have not answered for so long, the agent begins without them, warns, and keeps asking. It never does when a "
-          + "contact has refused its keys, or with --data that lacks the cluster's tuples",
+          "Start serving alone if no seed has responded for TIME. The agent logs a warning and keeps "
+          + "trying. Does not apply if a seed rejected the agent's keys, or if --data is missing the "
+          + "cluster's tuples",
         defaultText: "never: joining fails after --join-timeout"),
       Option(
         name: "--dialect", placeholder: "SYSTEM",
         value: .choice(["grapevine"] + AgentDialect.all.map(\.name), default: "grapevine"),
         help:
-          "The protocol to use: \((["grapevine"] + AgentDialect.all.map(\.name)).joined(separator: ", ")); with any other than "
-          + "grapevine, --bind must be one address, and only --advertise, --join, --join-timeout, --exit-at-end, --json and "
-          + "the options of that system are accepted"
+          "The wire protocol: \((["grapevine"] + AgentDialect.all.map(\.name)).joined(separator: ", ")). "
+          + "With another system's protocol, --bind must be a specific address, and the only other options "
+          + "are --advertise, --join, --join-timeout, --exit-at-end, --json and that system's own"
       ),
     ] + DialectTuning.options.map(\.option) + [
       Option(
         name: "--cluster", placeholder: "NAME", value: .text(default: ""),
-        help: "The cluster's name; agents with different cluster names ignore each other", defaultText: "none"
+        help: "The cluster's name. Agents with different cluster names ignore each other", defaultText: "none"
       ),
       Option(
         name: "--other-cluster", placeholder: "NAME", value: .text(default: ""),
-        help: "A second name to accept while the cluster's name changes; - stands for a cluster without one",
+        help: "Also accept this cluster name while you rename the cluster. Use - for an unnamed cluster",
         defaultText: "none"),
       Option(
         name: "--name", placeholder: "NAME", value: .text(default: ""),
         help:
-          "The member's name, at most \(Member.nameLimit) bytes, which no other member may have; it stays the same "
-          + "when the address changes. In a file of --config, $HOSTNAME is the machine's",
-        defaultText: "none: the address stands for it"),
+          "The member's unique name, at most \(Member.nameLimit) bytes. It identifies the member even if "
+          + "its address changes. In a --config file, $HOSTNAME expands to the host name",
+        defaultText: "none; the address is used"),
       Option(
         name: "--tag", placeholder: "KEY=VALUE", value: .list,
         help:
-          "A tag that all other members see, at most \(Member.tagLimit) bytes in all; may be given several times",
+          "Set a tag that all members can see. Tags are limited to \(Member.tagLimit) bytes in total. "
+          + "Repeatable",
         defaultText: "none"),
       Option(
         name: "--advertise", placeholder: "HOST:PORT", value: .text(default: ""),
         help:
-          "The address at which others reach the agent, where it is not the bound one; port 0 is the bound port",
-        defaultText: "the bound one, or what contacts see"),
+          "Advertise this address to other members, for example behind NAT. Port 0 means the bound port",
+        defaultText: "the bound address, or the address that the seeds see"),
       Option(
         name: "--data", placeholder: "DIR", value: .text(default: ""),
         help:
-          "A directory that keeps the members, the tuples, queued commands, the kept messages and which of them were delivered, "
-          + "for the next start",
-        defaultText: "none: nothing is remembered"),
+          "Persist state across restarts in DIR: members, tuples, queued commands, retained messages, "
+          + "and which messages were delivered",
+        defaultText: "nothing is persisted"),
       Option(
         name: "--no-saved-log", value: .flag,
         help:
-          "Do not write the kept messages to --data when stopping; the file has their payloads, unencrypted"),
+          "Do not save retained messages to --data at shutdown. That file contains their payloads unencrypted"
+      ),
       Option(
         name: "--keep", placeholder: "BYTES", value: .integer(0...1 << 40, default: 0),
         help:
-          "The messages to keep for members that are away, such as 256MiB. The last 4 MiB are always kept; the others are released after five minutes, "
-          + "and yield to all other uses of --memory",
-        defaultText: "up to half of --memory, 256 MiB at most; 64 MiB without a limit"),
+          "Retain this many bytes of messages, such as 256MiB, so that offline members can catch up. The "
+          + "latest 4 MiB are always retained. Older messages are released after five minutes, or earlier "
+          + "if anything else needs the --memory",
+        defaultText: "half of --memory, up to 256 MiB; 64 MiB without a memory limit"),
       Option(
         name: "--control", placeholder: "PATH", value: .text(default: ""),
-        help: "The socket at which to answer `grapevine members`, `tuples`, `send` and `ask`, or none",
-        defaultText: "PORT.sock in a directory of the user's; with --bind unix:DIRECTORY, NUMBER.ctl in that"),
+        help: "The path of the control socket, which commands such as 'grapevine members' connect to. 'none' "
+          + "disables it",
+        defaultText:
+          "PORT.sock in the user's runtime directory, or NUMBER.ctl in the directory of --bind unix:DIRECTORY"
+      ),
       .admitGroup,
       Option(
         name: "--http", placeholder: "[HOST:PORT]", value: .text(default: ""),
         help:
-          "Show the cluster on a web page there, or alone at \(WebCommand.address), and metrics for monitoring at /metrics, "
-          + "/health and /ready. The page is read-only",
+          "Serve a read-only web page of the cluster, and the endpoints /metrics, /health and /ready. "
+          + "Without a value, listens at \(WebCommand.address)",
         defaultText: "none", alone: WebCommand.address),
       Option(
         name: "--http-token", placeholder: "FILE", value: .text(default: ""),
         help:
-          "A file, readable only by its owner, with a secret that requests for the page must include; required when other "
-          + "machines can reach the page",
+          "Require the secret in FILE for web requests. Mandatory if other machines can reach --http. "
+          + "The file must be readable only by its owner",
         defaultText: "none"),
       Option(
         name: "--answer", placeholder: "COMMAND", value: .text(default: ""),
         help:
-          "Answer questions of other members with what this shell command prints; it gets the question on standard input. "
-          + "Output beyond --answer-limit is truncated, with a warning on standard error; more than 1 MiB gives no answer",
-        defaultText: "answer nothing"),
+          "Reply to requests from 'grapevine ask' with the output of this shell command, which reads the "
+          + "request from standard input. Output beyond --answer-limit is truncated, with a warning on "
+          + "standard error. Above 1 MiB, no reply is sent",
+        defaultText: "no replies"),
       Option(
         name: "--probe-interval", placeholder: "TIME", value: .time(0.1...60, default: 1),
-        help: "Time between probes, each of one member; a longer time detects failures later"),
+        help: "Interval between failure-detection probes, each to one member. A longer interval detects "
+          + "failures later"),
       Option(
         name: "--coordinates", placeholder: "MODE", value: .choice(["on", "fast", "off"], default: "on"),
         help:
-          "Whether to estimate round trips for 'grapevine rtt'. In a large cluster, fast settles sooner and sends more"
+          "Estimate latency between members for 'grapevine rtt': on, fast or off. In a large cluster, "
+          + "fast converges sooner but sends more traffic"
       ),
       Option(
         name: "--forget-after", placeholder: "TIME", value: .time(1...31_536_000, default: 259_200),
         help:
-          "Time for which members that have failed or left are listed and looked for; 'grapevine forget' is faster"
+          "How long to list failed and departed members, and to try reconnecting to them. 'grapevine "
+          + "forget' removes a member immediately"
       ),
       Option(
         name: "--identity", placeholder: "FILE", value: .text(default: ""),
         help:
-          "The file of this member's identity, of 'grapevine keygen --identity': sign this member's announcements, and accept "
-          + "another member's only with its signature. Either all agents of a cluster have an identity, or none",
-        defaultText: "none: nothing is signed"),
+          "Sign this member's announcements with the identity in FILE, and require signatures from other "
+          + "members. Create it with 'grapevine keygen --identity'. Use it on all agents of a cluster, or "
+          + "on none",
+        defaultText: "no signatures"),
       Option(
         name: "--keys", placeholder: "FILE", value: .text(default: ""),
         help:
-          "The file of the cluster's keys, of 'grapevine keygen': seal what is sent, and accept what others sealed. "
-          + "'grapevine keys' changes them while the agent runs, and the file with them",
-        defaultText: "none: nothing is sealed"),
+          "Encrypt and authenticate traffic with the keys in FILE. Create it with 'grapevine keygen'. "
+          + "'grapevine keys' rotates the keys of a running agent, and updates the file",
+        defaultText: "no encryption"),
       Option(
         name: "--plaintext", placeholder: "STEP",
         value: .choice(PlaintextPolicy.allCases.map(\.name), default: PlaintextPolicy.sealedOnly.name),
         help:
-          "What is sent and accepted with --keys: require-plain, send-plain (accepts both), send-sealed (accepts both) or "
-          + "require-sealed. A running cluster moves from plain to sealed step by step, each on all members before the next"
+          "The encryption policy with --keys: require-plain, send-plain (accepts both), send-sealed "
+          + "(accepts both) or require-sealed. \"Sealed\" means encrypted. To encrypt a running cluster, "
+          + "apply each step on all members before the next"
       ),
     ] + RedisOptions.options + tupleOptions + handlerOptions + [
       Option(
         name: "--topic", placeholder: "NAME", value: .list,
         help:
-          "Subscribe to this topic, which `grapevine send --topic` and programs send to; may be given several times. The lines of "
-          + "standard input have no topic",
+          "Subscribe to this topic. Repeatable. Publish to it with 'grapevine send --topic' or from a "
+          + "program; lines of standard input have no topic",
         defaultText: "only messages without a topic"),
       Option(
         name: "--history", placeholder: "WHAT",
         value: .choice(["deliver", "skip", "handle"], default: "deliver"),
         help:
-          "What to do with messages that were sent before this member first joined, the last 4 MiB at most: "
-          + "deliver, skip, or handle, which also runs the commands of --on for messages from before this run joined. With "
-          + "--redis, those that have an order are skipped"
+          "How to treat messages sent before this member first joined (the last 4 MiB at most): deliver, "
+          + "skip or handle. handle also runs --on commands for messages sent before this process joined. "
+          + "With --redis, ordered history is skipped"
       ),
       Option(
         name: "--level", placeholder: "LEVEL",
         value: .choice(["reliable", "best-effort"], default: "reliable"),
-        help: "The delivery guarantee for the lines: reliable or best-effort"),
+        help: "The delivery guarantee for lines of standard input: reliable or best-effort"),
       Option(
         name: "--overlay", placeholder: "KIND",
         value: .choice(["hyparview", "scamp", "full"], default: "hyparview"),
         help:
-          "How the agent chooses its neighbours: hyparview, scamp or full; all agents of a cluster choose the same"
+          "The protocol that selects neighbours: hyparview, scamp or full. Must be the same on all agents"
       ),
       Option(
         name: "--region", placeholder: "NAME", value: .text(default: ""),
         help:
-          "Where the agent is: a message then crosses once to each region of the cluster. Set a region on all agents, "
-          + "or auto on all: they then measure who is near. Members see it as the tag region",
-        defaultText: "none: neighbours are chosen at random"),
+          "The agent's region, so that each message crosses to each region only once. Name a region on "
+          + "all agents, or use auto on all agents to group them by measured latency. Members see it as "
+          + "the tag region",
+        defaultText: "none; neighbours are chosen at random"),
       Option(
         name: "--view", placeholder: "N", value: .integer(1...56, default: Configuration().viewTarget),
-        help: "Neighbours, 1 to 56", defaultText: "5; with scamp and full 56"),
+        help: "Number of neighbours, 1 to 56", defaultText: "5, or 56 with scamp and full"),
       Option(
         name: "--broadcast", placeholder: "WAY",
         value: .choice(["plumtree", "eager", "rumour"], default: "plumtree"),
-        help: "How messages travel: plumtree (along a tree), eager (forwarded at once) or rumour (in cycles)"),
+        help: "The broadcast protocol: plumtree (along a tree), eager (forward immediately) or rumour "
+          + "(forward in rounds)"),
       Option(
         name: "--fanout", placeholder: "N", value: .integer(1...56, default: 56),
         help:
-          "The most neighbours to which --broadcast eager pushes a message; without --broadcast, it implies eager",
+          "Push each message to at most N neighbours with --broadcast eager. Implies eager if "
+          + "--broadcast is not set",
         defaultText: "all neighbours"),
       Option(
         name: "--transport", placeholder: "KIND",
         value: .choice(["udp", "tcp", "auto", "unix"], default: "udp"),
         help:
-          "What carries datagrams: udp, tcp, auto: udp, and tcp at the same port to those that udp does not reach; or unix, "
-          + "which --bind unix:DIRECTORY means anyway",
-        defaultText: "udp, or unix where --bind is"
+          "The transport: udp, tcp, auto or unix. auto uses UDP, and falls back to TCP on the same port "
+          + "for members that UDP cannot reach. --bind unix:DIRECTORY implies unix",
+        defaultText: "udp, or unix with --bind unix:DIRECTORY"
       ),
       Option(
         name: "--rate-limit", placeholder: "RATE", value: .rate(SendingRules.allowed),
         help:
-          "Bytes that the agent may send in a second, IP headers included, such as 500KB/s; the excess is queued, "
-          + "and large messages wait longest",
+          "Limit outgoing bandwidth, including IP headers, for example to 500KB/s. Excess traffic is "
+          + "queued, and large messages wait longest",
         defaultText: "no limit"),
       Option(
         name: "--link-rate-limit", placeholder: "RATE", value: .rate(SendingRules.allowed),
-        help: "The same for the link to each neighbour", defaultText: "no limit"),
+        help: "Limit outgoing bandwidth to each neighbour, in the same way as --rate-limit",
+        defaultText: "no limit"),
       Option(
         name: "--leave-slow-after", placeholder: "TIME",
         value: .time(1...1_000_000, default: 1, isEndless: true),
         help:
-          "Stop waiting for a member that is behind the others' messages for so long, or wait forever. It then catches up from --keep, "
-          + "and has gaps beyond that. For all members",
-        defaultText: "1 s with --redis, else forever"),
+          "Stop slowing publishers for a member that has lagged for TIME. 'forever' always waits. The "
+          + "slow consumer then catches up from retained messages (--keep), and reports older ones as "
+          + "gaps. Set it on all members",
+        defaultText: "1 s with --redis, otherwise forever"),
       Option(
         name: "--datagram-size", placeholder: "BYTES",
         value: .integer(512...2_048, default: Configuration().datagramLimit),
-        help: "The longest UDP payload, 512 to 2048, for paths that drop longer ones; the same at all members"
+        help: "The maximum UDP payload, 512 to 2048. Lower it for paths with a small MTU. Must be the same "
+          + "on all members"
       ),
       Option(
         name: "--compress", value: .flag,
         help:
-          "Compress large messages and tuples for neighbours that have this option too: fewer bytes, more work"
+          "Compress large messages and tuples for neighbours that also use --compress. Saves bandwidth, "
+          + "but costs CPU"
       ),
       Option(
         name: "--loss", placeholder: "P", value: .real(0...0.95, default: 0),
-        help: "The share of arriving datagrams to drop, 0 to 0.95, to see repair at work"),
+        help: "Simulate packet loss by dropping this fraction of incoming datagrams, 0 to 0.95"),
       Option(
         name: "--config", placeholder: "FILE", value: .list,
         help:
-          "Read options from this file too, one a line as NAME VALUE, such as: tag role=web. For a single-valued option or "
-          + "a tag's key, the command line wins. SIGHUP reloads the file",
+          "Read options from FILE, one NAME VALUE per line, such as: tag role=web. The command line "
+          + "overrides single-valued options and tags with the same key. SIGHUP reloads the file",
         defaultText: "none"),
       Option(
         name: "--check", value: .flag,
-        help: "Read the options and the files that they name, print what the agent would do, and exit"),
+        help: "Validate the options and the files that they name, print the resulting configuration, and exit"
+      ),
       Option(
         name: "--log-level", placeholder: "LEVEL",
         value: .choice(LogLevel.allCases.map { "\($0)" }, default: "info"),
         help:
-          "The lowest level that is logged: error, warning, info or debug. Where standard error is no terminal, "
-          + "each line then begins with the date, the time and the level",
-        defaultText: "info, and the text alone where standard error is no terminal"),
-      Option(name: "--exit-at-end", value: .flag, help: "Leave when standard input ends; otherwise stay"),
-      Option(name: "--json", value: .flag, help: "Print one JSON object a line"),
+          "The minimum log level: error, warning, info or debug. If you set it and standard error is not "
+          + "a terminal, each line begins with a timestamp and the level",
+        defaultText: "info, without that prefix"),
+      Option(
+        name: "--exit-at-end", value: .flag, help: "Leave the cluster and exit when standard input ends"),
+      Option(name: "--json", value: .flag, help: "Print one JSON object per line"),
       Option(
         name: "--no-member-events", value: .flag,
-        help: "Print no member events, which are frequent in large clusters"),
+        help: "Do not print membership events, which are frequent in large clusters"),
       Option(
         name: "--no-deliveries", value: .flag,
-        help: "Print no messages, where the output is a log; 'grapevine listen' and --on still get them"),
+        help: "Do not print messages, for example when the output goes to a log. 'grapevine listen' and --on "
+          + "still receive them"),
     ],
-    notes: """
-      A message is printed as its sender (its name or address on a terminal, elsewhere the first 8 digits of its
-      run), its topic in brackets if it has one, and its text.
-
-      Text: deliveries go to standard output, events to standard error; control characters of a message are shown as
-      \\xNN. With --json everything goes to standard output, one object a line, whose "event" says what it is:
-
-        listening      the agent has its address
-        page           the web page of --http is served at "url"
-        redis          Redis clients can connect at "address"
-        snapshot       the members that were in the directory of --data
-        tuples         the tuples that were there; damagedTuple is one that was left out
-        lifecycle      the agent joins, is a member, leaves
-        broadcast      a line was read from standard input; rejected: it was too long to send
-        delivery       a message to all; direct: one to this member alone
-        neighbourUp    a link to a neighbour began; neighbourDown: it ended
-        member         "change" is joined, suspected, recovered, failed, left, updated or merged
-        nameConflict   another member has this member's name
-        gap            messages that this agent missed, with their origin and numbers
-        orderGap       a message was delivered without one that belongs before it. If both are the same message, it is a
-                       large one whose content did not arrive
-        transfer       a large message whose "state" is failed or cancelled
-        notice         a problem that an operator should fix, such as a wrong clock; "text" describes it
-        joinFailed     no contact answered
-        versionMismatch  a datagram of another protocol version was received
-        handler        what a command of --on printed ("output"), or how it ended ("seconds", and "fault" if it failed);
-                       how many events were dropped ("missed"), or are handled after the next start ("kept")
-        reloaded       SIGHUP was received; "changed" names the options whose new values apply
-        counters       what was counted: the last line, and after each SIGUSR1
-
-      "at" is in nanoseconds of CLOCK_MONOTONIC, which all processes of a machine share; "time" is the same moment in
-      milliseconds since 1970, to compare machines. A payload that is not UTF-8 has
-      its bytes in hexadecimal as "bytes" besides. A delivery with a topic has it as "topic"; "sentAt" is when it was
-      sent, in milliseconds since 1970. It has "history": true when that was before this member first joined, and
-      "repeated": true when a run that was killed may have printed it already.
-
-      A line that is longer than a datagram, up to --message-limit, travels in several, always at the reliable level; its event
-      broadcast has its "length" and not its "text".
-
-      The control socket is $XDG_RUNTIME_DIR/grapevine/PORT.sock, or /tmp/grapevine-UID/PORT.sock without that variable,
-      where PORT is the bound UDP port, or DIRECTORY/NUMBER.ctl with --bind unix:DIRECTORY; only its user may use it. For
-      a service whose unit says RuntimeDirectory=grapevine it is /run/grapevine/PORT.sock.
-      Without --control, an agent that cannot create the socket warns and runs without it.
-
-      --on EVENT=COMMAND runs a shell command for each message, message:TOPIC (which it subscribes to, and does not print), tuple:PREFIX
-      (a change of a tuple), question, and for each member that joined, failed, left, updated, merged, suspected or
-      recovered. It gets the message, the tuple's value, the question or the member in JSON on its standard input. What it
-      prints and how it ended goes to the log. While it runs, up to 32 MiB of events are queued, and more after a cut;
-      then the oldest are dropped. An event is handled when its command has exited, unless that fails while the agent stops.
-      With --data, the others are handled after the next start. Tuples need no queue: the command runs for each key whose tuple
-      differs from the input of its last command, with --data also across restarts.
-
-      \(EventVariables.help(EventVariables.ofMessages + EventVariables.ofOthers))
-
-      SIGINT (Ctrl-C) and SIGTERM make the agent hand over what its neighbours lack, leave the cluster and exit; a second one
-      ends it at once. So does SIGHUP when its terminal was closed, unless it runs under nohup. Any other SIGHUP reloads
-      the files of --keys and --config: tags, topics, handlers, rate limits, --keep and the log level change at once. SIGUSR1 writes the
-      counters to the log.
-
-      The agent notifies systemd when it is ready (Type=notify), and sends heartbeats (WatchdogSec=). For a service with
-      LoadCredential=, --keys, --identity, --http-token and --redis-password may be $CREDENTIALS_DIRECTORY/NAME in a file of --config.
-      """,
+    notes: notes,
     exitCodes: [
       (
         ExitCode.success,
-        "left after a signal, at the end of input (--exit-at-end), or when nobody reads the output"
+        "graceful shutdown after a signal, at the end of input (--exit-at-end), or because the output "
+          + "was closed"
       ),
       (
         ExitCode.failure,
-        "the address cannot be bound, no contact answered, another member has the name, or --control, --http, --redis or --keys is unusable; "
-          + "with --exit-at-end also when other members may lack a line"
+        "the address cannot be bound, no seed responded, the name is taken, or --control, --http, "
+          + "--redis or --keys is unusable; with --exit-at-end, also if other members may have missed a "
+          + "line"
       ),
       (
         ExitCode.usage,
-        "the command line or a file of --config cannot be understood, or a file, directory, port or name in it is "
-          + "unusable: a restart would fail in the same way"
+        "invalid command line or --config file, or an unusable file, directory, port or name in it: "
+          + "restarting will not help"
       ),
-      (ExitCode.interrupted, "ended at once by a second signal"),
+      (ExitCode.interrupted, "interrupted by a second signal"),
     ],
     example: """
       grapevine agent --join lan --cluster shop
@@ -354,58 +323,61 @@ package enum AgentCommand {
       name: "--memory", placeholder: "BYTES",
       value: .integer(AgentProfile.reserve...1 << 50, default: 1 << 50),
       help:
-        "The agent's memory, such as 32MiB or 128Mi. Tuples and large messages that do not fit are refused",
-      defaultText: "the limit of its control group, in which kept messages yield to other programs"),
+        "The agent's memory limit, such as 32MiB or 128Mi. Tuples and large messages that do not fit "
+        + "are rejected",
+      defaultText:
+        "the cgroup's limit; retained messages are released when other programs in the cgroup need memory"),
     Option(
       name: "--offer", placeholder: "ROLE", value: .list,
-      help: "Own a share of the keys of this role, see 'grapevine owner'; may be given several times",
+      help: "Own a share of this role's keys; see 'grapevine owner'. Repeatable",
       defaultText: "none"),
     Option(
       name: "--answer-limit", placeholder: "BYTES", value: .integer(1...1 << 20, default: 1),
       help:
-        "The length at which --answer cuts its output; agents before 0.3.0 ignore answers above a datagram",
+        "Truncate the output of --answer to this size",
       defaultText: "one datagram"),
     Option(
       name: "--message-limit", placeholder: "BYTES",
       value: .integer(64 << 10...1 << 30, default: TransferRules().limit),
-      help: "The longest message to send or to receive"),
+      help: "The maximum size of a message to send or receive"),
     Option(
       name: "--tuple-limit", placeholder: "N", value: .integer(16...1 << 24, default: TupleRules().capacity),
-      help: "The most tuples to hold, including the tombstones of removed ones; further ones are refused"),
+      help: "The maximum number of tuples, including tombstones of removed keys. Further tuples are rejected"),
     Option(
       name: "--tuple-bytes", placeholder: "BYTES",
       value: .integer(64 << 10...4 << 30, default: TupleRules().bytes),
-      help: "The most bytes of keys and values to hold"),
+      help: "The maximum total size of keys and values"),
     Option(
       name: "--value-limit", placeholder: "BYTES",
       value: .integer(1...1 << 24 - 1, default: TupleRules().valueLimit),
-      help: "The longest value of a tuple; all agents of a cluster choose the same"),
+      help: "The maximum size of a tuple's value. Must be the same on all agents"),
     Option(
       name: "--clock-skew", placeholder: "TIME", value: .time(0...86_400, default: 60),
-      help: "Time by which other machines' clocks may be ahead; tuples that are dated later wait"),
+      help: "How far other machines' clocks may be ahead. Tuples with later timestamps are deferred"),
     Option(
       name: "--tuple-horizon", placeholder: "TIME", value: .time(1...10_000_000, default: 86_400),
-      help: "Time for which tombstones of removed tuples wait for agents that are away"),
+      help: "How long to retain tombstones of removed tuples for offline members"),
     Option(
       name: "--tuple-handover", placeholder: "TIME", value: .time(0.001...3_600, default: 10),
-      help: "Timeout for leaving while no other agent has all tuples written here"),
+      help: "How long shutdown waits for another agent to receive all tuples written here"),
   ]
 
   private static let handlerOptions = [
     Option(
       name: "--on", placeholder: "EVENT=COMMAND", value: .list,
-      help: "Run a shell command for each event; may be given several times. See below", defaultText: "none"),
+      help: "Run a shell command for each event, as described below. Repeatable", defaultText: "none"),
     Option(
       name: "--on-missed", placeholder: "WHAT", value: .choice(["skip", "run"], default: "skip"),
       help:
-        "Whether --on message runs for the messages that an agent with --data has missed during its restart: run, or skip, "
-        + "which logs their number"),
+        "Whether --on message commands run for messages that an agent with --data missed while "
+        + "restarting: run or skip. skip logs their number"),
     Option(
       name: "--on-limit", placeholder: "N", value: .integer(1...64, default: 1),
-      help: "Commands of each --on that run at once; with more than one, events may overtake each other"),
+      help: "The maximum number of concurrent commands for each --on. Above 1, events may be handled out "
+        + "of order"),
     Option(
       name: "--on-timeout", placeholder: "TIME", value: .time(0.1...86_400, default: 60),
-      help: "Time after which a command of --on is killed, with what it has started"),
+      help: "Kill an --on command and its child processes after TIME"),
   ]
 
   package static func main(_ list: [String]) throws(UsageError) -> Int32 {

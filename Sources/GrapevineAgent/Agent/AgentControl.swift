@@ -35,7 +35,7 @@ extension Agent {
     } catch {
       removeControl()
       guard options.control == .standard, options.admittedGroup == nil else { throw error }
-      log.complain("nobody can ask this agent for its members and tuples: \(error)")
+      log.complain("running without a control socket, so commands cannot reach this agent: \(error)")
     }
   }
 
@@ -61,7 +61,7 @@ extension Agent {
     control.withLock { socket in
       guard socket != nil, let made = try? openControl(node) else { return nil }
       socket = made
-      log.write(.info, "the control socket was removed, and is there again")
+      log.write(.info, "the control socket was removed, and has been recreated")
       return made
     }
   }
@@ -72,7 +72,7 @@ extension Agent {
   func startPage() async throws {
     guard let address = options.webAddress else { return }
     guard let path = control.withLock({ $0?.path }) else {
-      throw ControlFailure("--http needs the control socket, which this agent could not make")
+      throw ControlFailure("--http needs the control socket, which this agent could not create")
     }
     let page = WebPage(address: address.text, tokenFile: options.webTokenFile, control: path, log: log)
     let (url, process) = try await page.start()

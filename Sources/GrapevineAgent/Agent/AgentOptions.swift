@@ -155,7 +155,7 @@ struct AgentOptions: Sendable {
     let isService: Bool = ControlPlace.standard == .system || arguments.has("--check")
     guard control != .none, control != .standard || isService || ControlPlace.among(node.bind) != nil else {
       throw AgentCommand.table.failure(
-        "--admit-group needs a socket that the group can reach: add --control PATH, in a directory that it may enter"
+        "--admit-group needs a socket that the group can reach: add --control PATH, in a directory that the group can access"
       )
     }
     do throws(ControlFailure) {
@@ -169,7 +169,7 @@ struct AgentOptions: Sendable {
     guard let (dialect, option) = DialectTuning.options.first(where: { arguments.has($0.option.name) }) else {
       return
     }
-    throw AgentCommand.table.failure("\(option.name) means nothing without --dialect \(dialect)")
+    throw AgentCommand.table.failure("\(option.name) requires --dialect \(dialect)")
   }
 
   private static func setTransport(of node: inout GossipNode.Configuration, _ arguments: Arguments) {
@@ -240,7 +240,7 @@ struct AgentOptions: Sendable {
     let isIgnored = arguments.text("--overlay") == "scamp" || broadcast(arguments) != .plumtree
     guard !isIgnored else {
       throw AgentCommand.table.failure(
-        "--region needs --overlay hyparview or full, and --broadcast plumtree: remove --region, or choose these"
+        "--region needs --overlay hyparview or full, and --broadcast plumtree: remove --region, or use these settings"
       )
     }
     guard region != "auto" || arguments.text("--coordinates") != "off" else {
@@ -253,7 +253,7 @@ struct AgentOptions: Sendable {
   private mutating func readWeb(_ arguments: Arguments) throws(UsageError) {
     guard arguments.has("--http") else {
       guard !arguments.has("--http-token") else {
-        throw AgentCommand.table.failure("--http-token means nothing without --http")
+        throw AgentCommand.table.failure("--http-token requires --http")
       }
       return
     }
@@ -290,7 +290,7 @@ struct AgentOptions: Sendable {
     if arguments.has("--identity") {
       guard !arguments.text("--identity").isEmpty else {
         throw AgentCommand.table.failure(
-          "--identity is empty; it must be a file that 'grapevine keygen --identity' made")
+          "--identity is empty; it must be a file that 'grapevine keygen --identity' created")
       }
       identityFile = try Self.secret("--identity", arguments)
       // The longest signed statement needs the least datagram for itself.
@@ -302,12 +302,13 @@ struct AgentOptions: Sendable {
     }
     guard arguments.has("--keys") else {
       guard !arguments.has("--plaintext") else {
-        throw AgentCommand.table.failure("--plaintext means nothing without --keys: without, all is plain")
+        throw AgentCommand.table.failure(
+          "--plaintext requires --keys: without keys, all traffic is unencrypted")
       }
       return
     }
     guard !arguments.text("--keys").isEmpty else {
-      throw AgentCommand.table.failure("--keys is empty; it must be a file that 'grapevine keygen' made")
+      throw AgentCommand.table.failure("--keys is empty; it must be a file that 'grapevine keygen' created")
     }
     keyFile = try Self.secret("--keys", arguments)
     policy = PlaintextPolicy(name: arguments.text("--plaintext")) ?? .sealedOnly
@@ -358,11 +359,11 @@ struct AgentOptions: Sendable {
     }
     guard chosen == nil || chosen == "unix" else {
       throw AgentCommand.table.failure(
-        "--bind is \(node.bind), which only --transport unix can be; remove one of them")
+        "--bind \(node.bind) works only with --transport unix: remove one of the two options")
     }
     guard !arguments.has("--advertise") else {
       throw AgentCommand.table.failure(
-        "--advertise means nothing among Unix sockets: others know the agent by its number")
+        "--advertise does not apply to Unix sockets, where the agent's number is its address")
     }
   }
 
@@ -429,7 +430,7 @@ struct AgentOptions: Sendable {
     do throws(ConfigurationError) {
       try core.validate()
     } catch {
-      throw AgentCommand.table.failure("the limits of tuples: \(error)")
+      throw AgentCommand.table.failure("invalid tuple limits: \(error)")
     }
     return rules
   }

@@ -141,7 +141,7 @@ extension Agent {
 
   /// Prints that a line was rejected as too long.
   func refusedLine(bytes: Int, limit: Int) {
-    log.complain("a line of \(bytes) bytes was not sent: a message has at most \(limit) bytes")
+    log.complain("a line of \(bytes) bytes was not sent: messages are limited to \(limit) bytes")
     guard options.isJSON else { return }
     write { Report.refused(bytes: bytes, limit: limit, &$0) }
   }

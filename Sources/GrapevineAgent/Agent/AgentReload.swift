@@ -55,26 +55,26 @@ extension Agent {
       if changed.contains("--topic") { try await listeners?.setTopics(new.topics) }
       try await setHandlers(new)
     } catch {
-      return log.complain(.error, "not all was reloaded: \(error)")
+      return log.complain(.error, "the reload was incomplete: \(error)")
     }
     log.level = new.logLevel ?? .info
     present = new
     if !fixed.isEmpty {
-      log.complain("start the agent again for what has changed: \(fixed.joined(separator: ", "))")
+      log.complain("restart the agent to apply these changes: \(fixed.joined(separator: ", "))")
     }
     tellReload(changed, isAll: fixed.isEmpty)
   }
 
   private func setTags(_ new: [String: String], _ node: GossipNode) async throws {
     let fault = try await tags?.reload(given: new) { @Sendable in try await node.members.setTags($0) }
-    if let fault { log.complain("the tags are not kept: \(fault)") }
+    if let fault { log.complain("the tags could not be saved: \(fault)") }
   }
 
   private func tellReload(_ changed: [String], isAll: Bool) {
     guard options.isJSON else {
       let nothing = isAll ? "no option has changed" : "nothing else has changed"
       let names = changed.isEmpty ? nothing : "changed: " + changed.joined(separator: ", ")
-      let sealing = keys?.sealing.map { "; \($0) seals what is sent" } ?? ""
+      let sealing = keys?.sealing.map { "; key \($0) encrypts traffic" } ?? ""
       return log.write(.info, "reloaded; \(names)\(sealing)")
     }
     write { output in

@@ -42,7 +42,7 @@ struct AnswerProgram: Sendable {
         Task(executorPreference: executor) { try? await question.answer(answer) }
         await Task.yield()
       } catch {
-        warn("the command of --answer failed: \(error)")
+        warn("the --answer command failed: \(error)")
       }
     }
   }
@@ -70,7 +70,7 @@ struct AnswerProgram: Sendable {
     while output.last == UInt8(ascii: "\n") { output.removeLast() }
     if output.count > limit {
       warn(
-        "the command of --answer printed \(output.count) bytes; what is beyond \(limit) is cut off: raise --answer-limit"
+        "the --answer command printed \(output.count) bytes, and the reply was truncated to \(limit): raise --answer-limit"
       )
     }
     return Array(output.prefix(limit))

@@ -11,7 +11,7 @@ enum BlankFiles {
   /// Removes the blank files that an agent can do without, and returns a warning for each.
   static func remove(in directory: String) -> [String] {
     let losses: [(name: String, mayBeEmpty: Bool, text: String)] = [
-      ("cluster", false, "its tuples count as those of this agent's cluster"),
+      ("cluster", false, "its tuples are assumed to belong to this agent's cluster"),
       ("tags", true, "the tags of 'grapevine tags' must be set again"),
     ]
     return losses.compactMap { loss in

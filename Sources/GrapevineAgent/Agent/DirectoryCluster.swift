@@ -33,10 +33,10 @@ struct DirectoryCluster {
     guard let recorded, recorded.isEmpty || recorded != name && recorded != otherName else { return nil }
     let remedy = "To bring its tuples into this agent's cluster, delete the file \(file)"
     guard !recorded.isEmpty else {
-      return "the data directory \(directory) has an unreadable name of its cluster. \(remedy)"
+      return "the cluster name in the data directory \(directory) is unreadable. \(remedy)"
     }
     return "the data directory \(directory) belongs to the cluster \(quoted(recorded)), and this agent to "
-      + (name.isEmpty ? "one without a name" : quoted(name))
+      + (name.isEmpty ? "an unnamed cluster" : quoted(name))
       + ": correct --cluster, or name another directory. \(remedy)"
   }
 

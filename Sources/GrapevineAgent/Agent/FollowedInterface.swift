@@ -43,8 +43,8 @@ struct FollowedInterface {
     let loss = "\(name) has lost the address of this agent, \(bound.text)"
     guard isNamed else {
       return troubled(
-        "\(loss): other members cannot reach it. Start it again with --bind \(name):\(bound.port), which follows the "
-          + "address of \(name)")
+        "\(loss): other members cannot reach it. Restart it with --bind \(name):\(bound.port), which "
+          + "follows the address of \(name)")
     }
     // A link-local address has a scope.
     guard let next = present.first(where: { ($0.ipv4 == nil) == (bound.ipv4 == nil) && $0.scope == 0 }) else {
@@ -52,9 +52,9 @@ struct FollowedInterface {
     }
     do throws(TransportError) {
       guard try await node.move(to: next) else {
-        return troubled("\(loss): start the agent again, since only --transport udp follows an interface")
+        return troubled("\(loss): restart the agent, because only --transport udp follows an interface")
       }
-      return settled("\(name) has another address: this agent is at \(next.text)", isNews: true)
+      return settled("the address of \(name) has changed: this agent is now at \(next.text)", isNews: true)
     } catch {
       return troubled("\(loss): \(error)")
     }

@@ -28,7 +28,7 @@ enum JoinObstacle {
     guard bound.ipv4 != nil, !contacts.isEmpty,
       contacts.allSatisfy({ $0.ipv4 == nil && $0.unixNumber == nil })
     else { return nil }
-    return "this agent is bound to IPv4, and its contacts have IPv6 addresses: use --bind [::]:PORT"
+    return "this agent is bound to IPv4, but its seeds have IPv6 addresses: use --bind [::]:PORT"
   }
 
   /// Returns advice for a node that is bound to loopback while all its contacts are on other machines.

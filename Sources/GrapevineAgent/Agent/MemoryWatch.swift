@@ -40,8 +40,8 @@ struct MemoryWatch {
         }
         guard held > 0, allowance < 4 << 20, !exchange(&hasWarned, with: true) else { continue }
         warn(
-          "the control group is short of memory, so the agent keeps fewer messages for members that are away: raise the group's "
-            + "limit, or give the agent a fixed share with --memory")
+          "the cgroup is low on memory, so the agent retains fewer messages for offline members: raise "
+            + "the cgroup's limit, or reserve memory for the agent with --memory")
       } while await Task.pause(
         for: held > 0 || backlog.bytes > BacklogMemory.least ? Self.pauses.keeping : Self.pauses.idle)
     }

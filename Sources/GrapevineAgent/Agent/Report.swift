@@ -209,7 +209,7 @@ enum Report {
 
   private static func remedy(for cause: GapCause?) -> String {
     cause?.wasEvicted == true
-      ? "to cover absences of up to five minutes, raise --keep at the other members"
-      : "look for a crash or a cut of \(cause?.sender.map(Terminal.printable) ?? "the sender"), or for members that have restarted without --data; a large message may exceed --message-limit or --memory"
+      ? "to cover outages of up to five minutes, raise --keep on the other members"
+      : "look for a crash or partition of \(cause?.sender.map(Terminal.printable) ?? "the sender"), or for members that have restarted without --data; a large message may exceed --message-limit or --memory"
   }
 }

@@ -12,52 +12,56 @@ package enum BridgeCommand {
   package static let table = CommandLineTable(
     name: "bridge",
     summary: """
-      Joins clusters of two systems or more, and carries every message of one into the others, once.
+      Joins clusters of two or more gossip systems, and forwards each message to the other clusters once.
       """,
     options: dialectOptions + [
       Option(
         name: "--pittacus-message-max-size", placeholder: "BYTES", value: DialectTuning.messageSize,
-        help: "The MESSAGE_MAX_SIZE that the cluster of pittacus was built with"),
+        help: "The MESSAGE_MAX_SIZE that the pittacus cluster was built with"),
       Option(
         name: "--join", placeholder: "ADDR", value: .list,
-        help: "A member of a cluster of Grapevine, HOST:PORT or a multiaddress; may be given several times"),
+        help: "A seed of the Grapevine cluster: HOST:PORT or a multiaddress. Repeatable"),
       Option(
         name: "--bind", placeholder: "HOST:PORT", value: .text(default: "0.0.0.0:0"),
-        help: "The UDP address to bind to in the cluster of Grapevine; given without --join, founds one"),
+        help: "The UDP address to bind in the Grapevine cluster. Without --join, bootstraps a new cluster"),
       Option(
         name: "--cluster", placeholder: "NAME", value: .text(default: ""),
-        help: "The name of the cluster of Grapevine", defaultText: "none"),
+        help: "The name of the Grapevine cluster", defaultText: "none"),
       Option(
         name: "--keys", placeholder: "FILE", value: .text(default: ""),
-        help: "The file of the keys of the cluster of Grapevine, which is read at the start",
-        defaultText: "none: nothing is sealed"),
+        help: "The key file of the Grapevine cluster, which is read at startup",
+        defaultText: "no encryption"),
       Option(
         name: "--settle", placeholder: "TIME", value: .time(0...3_600, default: 3),
-        help: "Initial time in which nothing is carried, since clusters send earlier messages to a new peer"),
+        help: "Forward nothing for this long after startup, because clusters replay earlier messages to a "
+          + "new peer"),
       Option(
         name: "--join-timeout", placeholder: "TIME", value: .time(0.1...3_600, default: 15, isEndless: true),
-        help: "Time after which joining a cluster fails when no peer answers, or forever"),
-      Option(name: "--json", value: .flag, help: "Print one JSON object a line"),
+        help: "Fail if no peer of a cluster responds within this time. 'forever' keeps trying"),
+      Option(name: "--json", value: .flag, help: "Print one JSON object per line"),
     ],
     notes: """
-      Text: what is carried goes to standard output as "FROM -> TO", its originator and its text; everything else to
-      standard error. JSON: everything goes to standard output as {"event": ...}: connected (for each side), carries (the
-      settling time is over), carried, refused (with the reason), duty (whether this bridge carries for a cluster or leaves that to
-      another) and, at the end, traffic (for each side).
+      In text mode, each forwarded message goes to standard output as "FROM -> TO", its originator and its
+      text. Everything else goes to standard error. With --json, everything goes to standard output as
+      {"event": ...}. The events are connected (for each side), carries (the settling time is over),
+      carried (a message was forwarded), refused (with the reason), duty (whether this bridge is active or
+      on standby for a cluster) and, at exit, traffic (for each side).
 
-      A message that is too long for another system, or is no text where only text is carried, is refused and reported;
-      the other clusters get it all the same. Of a cluster of Grapevine, plain messages of the reliable level are carried.
+      If a message is too long for one system, or is binary where only text is supported, the bridge
+      reports it as refused and still forwards it to the other clusters. From a Grapevine cluster, only
+      plain messages of the reliable level are forwarded.
 
-      Bridges may connect clusters in any shape, rings too: each message arrives once everywhere. So the first message of a
-      sender waits for 0.3 to 0.7 s, in which another bridge may bring it. The same text from another sender within 5 s
-      counts as a copy. Several bridges between a cluster of Grapevine and the same other cluster find each other by their
-      tags, and one of them carries.
+      Bridges can connect clusters in any topology, including rings, and each message arrives once in
+      every cluster. To detect duplicates, a sender's first message is delayed by 0.3 to 0.7 s, in case
+      another bridge forwards it. The same text from another sender within 5 s is treated as a duplicate.
+      Redundant bridges between a Grapevine cluster and the same other cluster find each other by their
+      tags, and only one of them forwards.
       """,
     exitCodes: [
-      (ExitCode.success, "left after a signal, or when nobody reads the output"),
-      (ExitCode.failure, "an address cannot be bound, or no contact of a cluster answered"),
-      (ExitCode.usage, "the command line cannot be understood"),
-      (ExitCode.interrupted, "ended at once by a second signal"),
+      (ExitCode.success, "graceful shutdown after a signal, or because the output was closed"),
+      (ExitCode.failure, "an address cannot be bound, or no seed of a cluster responded"),
+      (ExitCode.usage, "invalid command line"),
+      (ExitCode.interrupted, "interrupted by a second signal"),
     ],
     example: """
       grapevine bridge --gossip-python 127.0.0.1:7070 --join 127.0.0.1:7946
@@ -68,18 +72,19 @@ package enum BridgeCommand {
     [
       Option(
         name: "--\(dialect.name)", placeholder: "ADDR", value: .list,
-        help: "A peer of a cluster of \(dialect.name); may be given several times"),
+        help: "A peer of the \(dialect.name) cluster. Repeatable"),
       Option(
         name: "--\(dialect.name)-bind", placeholder: "HOST:PORT", value: .text(default: ""),
         help:
-          "Where to bind in that cluster: one address, which its peers can reach; without a peer, founds one",
+          "The address to bind in that cluster: a specific one that its peers can reach. Without a peer, "
+          + "bootstraps a new cluster",
         defaultText: "127.0.0.1:0, when its peers are on this machine"),
     ]
       + (dialect.hasLengthPrefix
         ? [
           Option(
             name: "--\(dialect.name)-length-prefix", value: .flag,
-            help: "Messages of that cluster begin with their length, as with --length-prefix of the agent")
+            help: "Messages in that cluster begin with their length, as with the agent's --length-prefix")
         ] : [])
   }
 
@@ -147,7 +152,7 @@ struct BridgeOptions: Sendable {
     }
     guard native != nil || !arguments.has("--keys") else {
       throw BridgeCommand.table.failure(
-        "--keys means nothing without a cluster of Grapevine: add --join or --bind")
+        "--keys requires a Grapevine cluster: add --join or --bind")
     }
     guard dialects.count + (native == nil ? 0 : 1) >= 2 else {
       let names = AgentDialect.all.map { "--\($0.name)" }.joined(separator: ", ")

@@ -92,7 +92,7 @@ struct InquiryAnswers: Sendable {
         case .failure(let error): object.field("error", error.description)
         }
       }
-    case nil: writer.object { $0.field("error", "this agent does not know what was asked: update it") }
+    case nil: writer.object { $0.field("error", "this agent does not support the request: upgrade it") }
     }
     return writer.bytes
   }

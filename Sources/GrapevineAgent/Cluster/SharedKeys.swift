@@ -10,7 +10,7 @@ import GrapevineSecurity
 struct MemberKeys: Sendable {
   let member: Member
   var state: KeysState?
-  var fault = "did not answer"
+  var fault = "did not respond"
 
   func write(to object: inout JSONWriter) {
     MemberReport.names(of: member, &object)
@@ -64,9 +64,9 @@ struct SharedKeys: Sendable {
       try keys.retire(id)
       return try await outcome(of: .retire(id)) { $0.names.contains(id.description) }
     case .keep:
-      throw ControlFailure("keep is run on each member that stays: grapevine keys keep KEY")
+      throw ControlFailure("keep must be run on each remaining member separately: grapevine keys keep KEY")
     case .policy:
-      throw ControlFailure("the policy is set on each agent: grapevine keys policy STEP")
+      throw ControlFailure("the policy must be set on each agent separately: grapevine keys policy STEP")
     }
   }
 
@@ -98,7 +98,7 @@ struct SharedKeys: Sendable {
       if member.run == node.identity { return MemberKeys(member: member, state: KeysState(keys)) }
       guard let answer = answers[member.id] else { return MemberKeys(member: member) }
       return MemberKeys(
-        member: member, state: KeysState(answer), fault: answer["error"]?.text ?? "sent nonsense")
+        member: member, state: KeysState(answer), fault: answer["error"]?.text ?? "sent an invalid reply")
     }
   }
 }
@@ -112,7 +112,7 @@ extension ControlRequest {
       let isForced = words.count > 1 && words.last == "force"
       let change = try KeysChange(request: isForced ? words.dropLast() : words)
       guard let keys else {
-        throw ControlFailure("this agent has no keys and seals nothing: start it with --keys FILE")
+        throw ControlFailure("this agent runs without encryption: start it with --keys FILE")
       }
       var outcome = try await SharedKeys(keys: keys, node: node).carryOut(change, isForced: isForced)
       outcome.away = await node.members.all.filter { !$0.isLiving }

@@ -19,7 +19,7 @@ struct AdmittedGroup: Equatable, Sendable {
   /// Looks a group up by its number or name.
   init(_ text: String) throws(ControlFailure) {
     guard let id = gid_t(text) ?? getgrnam(text)?.pointee.gr_gid, id != .max else {
-      throw ControlFailure("there is no group \(quoted(text)): create it, or write a group's number")
+      throw ControlFailure("there is no group \(quoted(text)): create it, or pass a numeric group id")
     }
     self.id = id
   }
@@ -37,7 +37,7 @@ extension Option {
   static let admitGroup: Option = Option(
     name: "--admit-group", placeholder: "GROUP", value: .text(default: ""),
     help:
-      "Let the users of this group use the control socket for messages, tuples, members and health, but not for files, "
-      + "keys or membership",
+      "Allow this group's users to use the control socket for messages, tuples, member lists and "
+      + "health, but not for files, keys or membership changes",
     defaultText: "only the agent's user and root")
 }

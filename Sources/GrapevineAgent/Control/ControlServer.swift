@@ -169,7 +169,7 @@ extension ControlServer: EventLoopClient {
       case .held:
         release(id)
         let line: Line = Line(client.input.line ?? [], requestsByName)
-        refuse(id, "\(Self.clientLimit) others are being answered", skipping: line.wholeLength)
+        refuse(id, "the agent is busy with \(Self.clientLimit) other requests", skipping: line.wholeLength)
       case .value(_, _, let length): refuse(id, client.missing ?? "", skipping: length)
       case .answering, .answered: drop(id)
       }
@@ -409,7 +409,7 @@ extension ControlServer {
       refuse(id, error, skipping: nil)
     } else if request.isLong, !isKeptOpen, longCount >= longLimit {
       let error: String =
-        "\(longLimit) others are watching or waiting, half as many as the agent may open files"
+        "\(longLimit) other clients are watching or waiting, which is the limit (half of the agent's open-file limit)"
       refuse(id, error, skipping: nil)
     } else {
       begin(id, request, ControlCall(words: words, value: client.input.take(length)))

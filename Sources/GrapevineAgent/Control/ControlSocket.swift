@@ -36,11 +36,11 @@ struct ControlSocket: Sendable {
     defer { if lock >= 0 { close(lock) } }
     try Self.removeDead(path, use)
     let descriptor = UnixSocket.make()
-    guard descriptor >= 0 else { throw ControlFailure("a \(use.noun) cannot be made", error: -descriptor) }
+    guard descriptor >= 0 else { throw ControlFailure("a \(use.noun) cannot be created", error: -descriptor) }
     do throws(ControlFailure) {
       let error = UnixSocket.bind(descriptor, to: path)
       guard error == 0 else {
-        throw ControlFailure("no \(use.noun) can be made at \(path)", error: -error)
+        throw ControlFailure("no \(use.noun) can be created at \(path)", error: -error)
       }
       // Before any client can connect, which needs `listen`.
       let (identity, refusal) = UnixRights.give(
@@ -87,13 +87,13 @@ struct ControlSocket: Sendable {
     var status = stat()
     guard lstat(path, &status) == 0 else { return }
     guard status.st_mode & S_IFMT == S_IFSOCK else {
-      throw ControlFailure("\(path) is there and is no socket: choose another path with \(use.option)")
+      throw ControlFailure("\(path) exists and is not a socket: choose another path with \(use.option)")
     }
     guard UnixSocket.isDead(path) else {
       throw ControlFailure("another process listens at \(path): choose another path with \(use.option)")
     }
     guard unlink(path) == 0 || errno == ENOENT else {
-      throw ControlFailure("\(path), which a dead process left, cannot be removed", error: errno)
+      throw ControlFailure("the stale socket \(path) cannot be removed", error: errno)
     }
   }
 

@@ -104,7 +104,7 @@ actor DialectAgent<Engine: DialectEngine & SendableMetatype & ~Copyable>: Dialec
       switch reader.next() {
       case .end: return
       case .tooLong(let bytes):
-        await refuse("a line of \(bytes) bytes was not sent: a message has at most \(limit) bytes")
+        await refuse("a line of \(bytes) bytes was not sent: messages are limited to \(limit) bytes")
       case .text(let line):
         do {
           let sequence = try await node.broadcast(options.text.written(line, limit: limit))

@@ -47,7 +47,7 @@ enum DialectCommand {
       ) {
         continue
       }
-      throw AgentCommand.table.failure("\(option.name) means nothing with --dialect \(dialect.name)")
+      throw AgentCommand.table.failure("\(option.name) is not supported with --dialect \(dialect.name)")
     }
     var options = DialectOptions(
       dialect: dialect.name, bind: arguments.text("--bind"), contacts: arguments.list("--join"),

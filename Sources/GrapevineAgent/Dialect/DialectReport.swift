@@ -74,9 +74,9 @@ enum DialectReport {
   static func reason(_ error: any Error, _ options: DialectOptions) -> String {
     switch error {
     case DialectError.addressUnusable(let endpoint):
-      "\(endpoint.text) is of no use to \(options.dialect): --bind, or --advertise, must be one address that others reach, "
-        + "such as 127.0.0.1:7070, and --join other peers' addresses"
-    case DialectError.nobodyKnown: "nobody is known yet who could receive it"
+      "\(endpoint.text) cannot be used with \(options.dialect): --bind or --advertise must be one "
+        + "address that peers can reach, such as 127.0.0.1:7070, and --join must name other peers"
+    case DialectError.nobodyKnown: "no peer is known yet that could receive it"
     case DialectError.payloadUnfit(let reason): "\(options.dialect) cannot carry it: \(reason)"
     case DialectNodeError.noContactAnswered:
       "none of \(options.contacts.joined(separator: ", ")) answered: is a node of \(options.dialect) there?"

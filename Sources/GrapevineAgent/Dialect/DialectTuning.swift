@@ -16,25 +16,26 @@ struct DialectTuning: Sendable {
   static let options: [(dialect: String, option: Option)] = [
     option(
       "gossip-python", "--length-prefix", "", .flag,
-      "begin each message with its length in four digits, and remove it on receipt. Needed where the originals' programs "
-        + "read it, as in the README of gossip_python"),
+      "prefix each message with its length in four digits, and strip the prefix on receipt. Use it "
+        + "if the original peers' programs expect the prefix, as in the README of gossip_python"),
     option(
       "pittacus", "--message-max-size", "BYTES", messageSize,
-      "the MESSAGE_MAX_SIZE that the cluster was built with; a line has 26 bytes fewer. Longer messages of others are "
-        + "received without it"),
+      "the MESSAGE_MAX_SIZE that the cluster was built with. A line is limited to 26 bytes less. "
+        + "Longer messages from other peers are received regardless"),
     option(
       "clojure-gossip", "--copies", "N", .integer(0...64, default: ClojureGossipConfiguration().copies),
       "SCAMP's design parameter c, the extra copies of a subscription; views have about (c+1) ln n members"),
     option(
       "clojure-gossip", "--lease", "TIME", .time(10...65_535, default: 60),
-      "the time after which Grapevine's nodes drop this one from their views unless it renews its subscription",
+      "Grapevine nodes drop this node from their views after this time, unless it renews its subscription",
       defaultText: "none"),
     option(
       "clojure-gossip", "--indirection", "STEPS", .integer(0...64, default: 0),
-      "the steps that a subscription walks among Grapevine's nodes before one of them acts as its contact"),
+      "the number of hops that a subscription travels among Grapevine nodes before one of them acts as its seed"
+    ),
     option(
       "clojure-gossip", "--heartbeat", "TIME", .time(0.1...86_400, default: 300),
-      "the time between heartbeats to originals; below four times the interval of their schedule-heartbeat-dec"
+      "the interval between heartbeats to original peers. Keep it below four times the interval of their schedule-heartbeat-dec"
     ),
   ]
 

@@ -48,7 +48,7 @@ extension ControlRequest {
                 try await node.broadcast(urgent: call.value, topic: words.topic)
               } catch BroadcastError.tooLarge(let limit) {
                 throw ControlFailure(
-                  "an urgent message has at most \(limit) bytes: send this one without --urgent")
+                  "an urgent message is limited to \(limit) bytes: send this one without --urgent")
               }
             } else if words.topic.isEmpty, words.order == .unordered {
               try await node.broadcast(call.value)

@@ -52,7 +52,8 @@ extension ControlRequest {
           guard question.run == "\(node.identity)" else { throw DirectError.notOpen }
           try await node.answer(question.number, with: call.value)
         } catch DirectError.notOpen, DirectError.unknownMember {
-          throw ControlFailure("the question was answered, or its asker has stopped waiting", reason: "late")
+          throw ControlFailure(
+            "the request was already answered, or its sender has stopped waiting", reason: "late")
         }
         try await end(answer) { _ in }
       })

@@ -62,7 +62,7 @@ extension ControlRequest {
     if found == nil { found = await node.members.all.first { $0.id.description == word } }
     if let found { return found }
     throw ControlFailure(
-      "no member is called \(quoted(word)), or is at that address: `grapevine members` lists them",
+      "no member has the name or address \(quoted(word)): `grapevine members` lists the members",
       reason: "unknown")
   }
 }
@@ -90,7 +90,7 @@ struct Distance: Sendable, Comparable {
   }
 
   private static let ownReason =
-    "the agent has no coordinate: it has measured no round trip yet, or runs without them"
+    "the agent has no coordinate: it has not measured a round trip yet, or coordinates are off"
 
   private static func reason(_ member: Member) -> String {
     guard member.isLiving else { return "it has \(member.status)" }

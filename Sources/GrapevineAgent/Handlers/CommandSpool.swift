@@ -180,7 +180,7 @@ extension CommandSpool {
     }
     queue.withLock { $0.commands[file.number] = nil }
     warn(
-      "a queued command was left out, since \(path) cannot be read: the next start retries, if the file exists"
+      "a queued command was skipped, because \(path) cannot be read: the next start retries, if the file exists"
     )
     return nil
   }
@@ -285,7 +285,8 @@ extension CommandSpool {
     defer { hasFailed = error != 0 }
     guard error != 0, !hasFailed else { return }
     warn(
-      "queued commands are not kept for the next start: \(directory): \(String(cString: strerror(error)))")
+      "queued commands could not be saved for the next start: \(directory): \(String(cString: strerror(error)))"
+    )
   }
 
   private func planSync() {

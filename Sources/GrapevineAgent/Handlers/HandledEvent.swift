@@ -49,7 +49,7 @@ struct HandlerOption: Equatable, Sendable {
     }
     guard let event = HandledEvent(parts[0]) else {
       throw AgentCommand.table.failure(
-        "--on has the event \(quoted(parts[0])); allowed are \(HandledEvent.allowed)")
+        "--on has the event \(quoted(parts[0])); the events are \(HandledEvent.allowed)")
     }
     (self.event, name, command) = (event, parts[0], parts[1])
   }

@@ -25,10 +25,11 @@ struct HandlerReport: Sendable {
   /// Why a command was not run: a name for programs, and a text for people.
   enum Reason: String, Sendable {
     case queueFull = "the command takes too long, or its backlog needs more --memory"
-    case stopped = "the agent stopped first; with --data they are handled after the next start"
+    case stopped = "the agent stopped first; with --data, such events are handled after the next start"
     case unwritten = "the agent stopped first, and could not write all of them to the data directory"
     case interrupted = "the agent stopped each time while the command ran"
-    case unhandled = "no --on has their command: set it again, or remove `commands` from the data directory"
+    case unhandled =
+      "their command is no longer in any --on: restore it, or remove `commands` from the data directory"
   }
 
   /// The event as the user wrote it.
@@ -51,13 +52,13 @@ struct HandlerReport: Sendable {
     case .end(let end):
       "on \(handler): \(end.fault ?? "done") after \(Fixed.text(Double(end.time) / 1e9, decimals: 2)) s"
     case .missed(let count, let reason):
-      "on \(handler): \(counted(count, "event")) \(count == 1 ? "was" : "were") left out: \(reason.rawValue)"
+      "on \(handler): \(counted(count, "event")) \(count == 1 ? "was" : "were") dropped: \(reason.rawValue)"
     case .skipped(let count):
-      "on \(handler): the command was skipped for \(counted(count, "message")) from the time of the agent's restart. "
-        + "With --on-missed run, it runs for such messages"
+      "on \(handler): the command was skipped for \(counted(count, "message")) sent while the agent "
+        + "was restarting. With --on-missed run, it runs for such messages"
     case .kept(let count): "on \(handler): \(counted(count, "event")) will be handled after the next start"
     case .unlogged(let count):
-      "on \(handler): the log lacks \(counted(count, "run")), because its reader was too slow"
+      "on \(handler): the log omits \(counted(count, "run")) of the command, because the log's reader was too slow"
     }
   }
 

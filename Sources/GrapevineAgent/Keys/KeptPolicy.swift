@@ -25,7 +25,7 @@ struct KeptPolicy: Sendable {
       let step = line["step"]?.text.flatMap(PlaintextPolicy.init(name:))
     else {
       throw ControlFailure(
-        "the step in \(file) cannot be understood: remove the file, and pass the step as --plaintext")
+        "the policy step in \(file) is invalid: remove the file, and pass the step as --plaintext")
     }
     return line["given"]?.text == given.name ? step : given
   }
@@ -45,7 +45,7 @@ struct KeptPolicy: Sendable {
       object.field("step", step.name)
     }
     if let fault = replaceFile(file, with: writer.bytes) {
-      throw ControlFailure("the step is not changed: \(fault)")
+      throw ControlFailure("the policy was not changed: \(fault)")
     }
   }
 }

@@ -12,7 +12,7 @@ extension ControlRequest {
     ) { words, answer in
       let change = try KeysChange(request: words)
       guard let keys else {
-        throw ControlFailure("this agent has no keys and seals nothing: start it with --keys FILE")
+        throw ControlFailure("this agent runs without encryption: start it with --keys FILE")
       }
       let state = try await blocking("grapevine-keys") {
         Result {

@@ -116,7 +116,7 @@ final class AgentTags: Sendable {
         tags[key] = change["value"]?.text
       }
     } catch {
-      throw ControlFailure("the tags in \(file) cannot be understood: remove the file, and set them again")
+      throw ControlFailure("the tags in \(file) are invalid: remove the file, and set them again")
     }
     return tags
   }

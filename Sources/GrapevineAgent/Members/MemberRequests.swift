@@ -17,7 +17,7 @@ extension ControlRequest {
 
   private static func join(_ node: GossipNode) -> ControlRequest {
     ControlRequest(name: "join", usage: "join CONTACT...") { words, answer in
-      guard !words.isEmpty else { throw ControlFailure("a contact is missing; usage: join CONTACT...") }
+      guard !words.isEmpty else { throw ControlFailure("a seed is missing; usage: join CONTACT...") }
       let member = try await Meeting(node: node, contacts: words).member()
       try await answer.post { writer in
         writer.object { object in
@@ -70,7 +70,7 @@ extension ControlRequest {
     if found == nil { found = await node.members.all.first { $0.id.description == word } }
     guard let member = found else {
       throw ControlFailure(
-        "no member is called \(quoted(word)), or is at that address: `grapevine members` lists them",
+        "no member has the name or address \(quoted(word)): `grapevine members` lists the members",
         reason: "unknown")
     }
     guard !member.isLiving else { throw isLiving(member) }
@@ -127,7 +127,7 @@ extension ControlRequest {
   private static func refuseRegion(in keys: some Sequence<String>) throws {
     guard keys.contains("region") else { return }
     throw ControlFailure(
-      "the tag \"region\" shows where the agent is: to change that, start it again with --region NAME")
+      "the tag \"region\" is set by --region: to change it, restart the agent with --region NAME")
   }
 
   private static func changeTags(
@@ -174,14 +174,14 @@ struct Meeting: Sendable {
     var advice = JoinObstacle.ofLoopback(bound, others)
     if advice == nil { advice = await JoinObstacle.found(by: node, at: others.map(\.text)) }
     throw ControlFailure(
-      "no contact answered (\(others.map(\.text).joined(separator: ", "))): \(advice ?? "no member is there")"
+      "no seed responded (\(others.map(\.text).joined(separator: ", "))): \(advice ?? "no member is there")"
     )
   }
 
   /// The endpoints of all contacts.
   private func resolved() async throws -> [Endpoint] {
     guard !contacts.contains("lan") else {
-      throw ControlFailure("members of the local network are found at the start only: --join lan")
+      throw ControlFailure("multicast discovery works only at startup: start the agent with --join lan")
     }
     let contacts = contacts
     let result = await blocking("grapevine-names") { () -> Result<[Endpoint], AddressError> in

@@ -27,7 +27,7 @@ extension ControlRequest {
       do {
         owners = try await node.owners(of: words[0], count: count, in: node.role(name), least: least)
       } catch let doubt as OwnerDoubt {
-        throw ControlFailure("the agent cannot vouch for the owner: \(doubt)")
+        throw ControlFailure("the agent cannot confirm the owner: \(doubt)")
       }
       guard !owners.isEmpty else {
         throw ControlFailure("no member offers the role \(quoted(name)): start agents with --offer")

@@ -21,26 +21,26 @@ struct RedisOptions: Sendable {
     Option(
       name: "--redis", placeholder: "[HOST:PORT]", value: .text(default: ""),
       help:
-        "Let Redis clients publish and subscribe there, at unix:PATH, or alone at 127.0.0.1:6379. A channel is a topic; "
-        + "there are no keys",
+        "Serve Redis pub/sub clients at HOST:PORT or unix:PATH. Without a value, listens at "
+        + "127.0.0.1:6379. Each channel is a topic. Redis keys are not supported",
       defaultText: "none", alone: "127.0.0.1:6379"),
     Option(
       name: "--redis-password", placeholder: "FILE", value: .text(default: ""),
       help:
-        "A file, readable only by its owner, with the password that Redis clients must send: 16 or more ASCII characters without spaces. "
-        + "It is read at the start, and required when other machines "
-        + "can reach --redis",
+        "Require the password in FILE from Redis clients: 16 or more ASCII characters without spaces. "
+        + "Mandatory if other machines can reach --redis. The file is read at startup, and must be "
+        + "readable only by its owner",
       defaultText: "none"),
     Option(
       name: "--redis-min-members", placeholder: "N", value: .integer(2...1_000_000, default: 2),
       help:
-        "While the agent sees fewer members, itself included, it closes Redis subscribers and refuses PUBLISH and PING. That begins "
-        + "after --redis-cut-off-after",
-      defaultText: "none: an agent that is cut off keeps serving"),
+        "Stop serving Redis clients when fewer members are reachable, counting this agent. After "
+        + "--redis-cut-off-after, the agent disconnects subscribers and rejects PUBLISH and PING",
+      defaultText: "none; an isolated agent keeps serving"),
     // Chosen here: longer than a restart of a pod's agent or of its network.
     Option(
       name: "--redis-cut-off-after", placeholder: "TIME", value: .time(0...86_400, default: 15),
-      help: "Time for which the agent keeps serving with fewer than --redis-min-members"),
+      help: "How long to keep serving with fewer than --redis-min-members"),
   ]
 
   /// The tag by which the agents with `--redis` know each other.
@@ -51,7 +51,7 @@ struct RedisOptions: Sendable {
     let hasPassword: Bool = arguments.has("--redis-password")
     guard arguments.has("--redis") else {
       guard let given = Self.options.first(where: { arguments.has($0.name) }) else { return nil }
-      throw AgentCommand.table.failure("\(given.name) means nothing without --redis")
+      throw AgentCommand.table.failure("\(given.name) requires --redis")
     }
     if arguments.has("--redis-min-members") {
       leastMembers = (
@@ -59,7 +59,7 @@ struct RedisOptions: Sendable {
         Duration.seconds(arguments.seconds("--redis-cut-off-after")).asNanoseconds
       )
     } else if arguments.has("--redis-cut-off-after") {
-      throw AgentCommand.table.failure("--redis-cut-off-after means nothing without --redis-min-members")
+      throw AgentCommand.table.failure("--redis-cut-off-after requires --redis-min-members")
     }
     passwordFile = hasPassword ? try AgentOptions.secret("--redis-password", arguments) : nil
     do throws(ControlFailure) {
@@ -87,7 +87,7 @@ struct RedisOptions: Sendable {
   static func check(tags: [String: String], given: [String: String]) throws(ControlFailure) {
     let key: String = SubscriberCounts.tag.key
     guard tags[key] != given[key] else { return }
-    throw ControlFailure("the tag \(key) follows --redis: start the agent with or without that option")
+    throw ControlFailure("the tag \(key) is set by --redis: start the agent with or without that option")
   }
 
   /// Reads the password; returns nil without `--redis-password`.

@@ -26,10 +26,10 @@ struct AgentCheck {
     sandbox?.imitate()
     meetConditions()
     let rules = options.node.core.membership
-    add("name", rules?.name ?? "", orElse: "none: the address stands for it")
+    add("name", rules?.name ?? "", orElse: "none: the address is used")
     add("cluster", options.node.core.clusterName, orElse: "none")
     if let other = options.node.core.otherClusterName {
-      add("other cluster", other, orElse: "one without a name")
+      add("other cluster", other, orElse: "an unnamed cluster")
     }
     let tags = (rules?.tags ?? [:]).sorted { $0.key < $1.key }.map { quoted("\($0.key)=\($0.value)") }
     add("tags", tags.joined(separator: ", "), orElse: "none")
@@ -40,12 +40,12 @@ struct AgentCheck {
     if let obstacle = JoinObstacle.foreseen(options) { faults.append(obstacle) }
     add(
       "join", options.contacts.joined(separator: ", "),
-      orElse: "nobody: the agent founds a cluster, or returns to it")
-    if options.node.core.waitsForContacts { add("ready", "only when the contacts have answered") }
+      orElse: "none: the agent bootstraps a new cluster, or rejoins its saved one")
+    if options.node.core.waitsForContacts { add("ready", "only when the seeds have responded") }
     if let wait = options.node.core.servesAloneAfter {
       add(
         "alone",
-        "\(options.node.dataDirectory == nil ? "begins" : "serves its store") when no contact has answered for \(wait.components.seconds) s"
+        "\(options.node.dataDirectory == nil ? "starts" : "serves its store") when no seed has responded for \(wait.components.seconds) s"
       )
     }
     add("region", options.node.core.region ?? "", orElse: "none: messages cross between regions at random")
@@ -58,7 +58,9 @@ struct AgentCheck {
     if let limit = options.node.core.transfers?.limit { add("messages", "up to \(limit) bytes") }
     if let bytes = options.node.core.keptBytes.map({ min($0, options.memory?.profile.budget ?? .max) }) {
       let isSaved: Bool = options.node.dataDirectory != nil && options.node.core.savesLog
-      add("keep", "\(bytes) bytes of messages for absent members" + (isSaved ? ", saved at a stop" : ""))
+      add(
+        "keep",
+        "\(bytes) bytes of messages retained for offline members" + (isSaved ? ", saved at shutdown" : ""))
     }
     seal()
     if options.compresses { add("compression", "large messages and tuples") }
@@ -79,7 +81,7 @@ struct AgentCheck {
 
   private var limits: String {
     let sending = options.node.core.sending
-    return [(sending.rate, "in all"), (sending.linkRate, "to each neighbour")].compactMap { rate, what in
+    return [(sending.rate, "in total"), (sending.linkRate, "to each neighbour")].compactMap { rate, what in
       rate.map { "\(ByteText.text($0))/s \(what)" }
     }.joined(separator: ", ")
   }
@@ -99,7 +101,7 @@ struct AgentCheck {
     add("roles", options.roles.map { quoted($0) }.joined(separator: ", "), orElse: "none")
   }
 
-  private static let held = ", which a program holds now; that is right if it is this agent"
+  private static let held = ", which is in use; that is expected if this agent is already running"
 
   /// Binds and closes the socket at once. A port in use is no error, since an agent with these options may be
   /// running.
@@ -170,8 +172,10 @@ struct AgentCheck {
   }
 
   private mutating func seal() {
-    if options.keyFile == nil { add("keys", "none: all that reach the address can join and read along") }
-    add("keys", .keys, setup.keys?.sealing.map { "\($0) seals what is sent" } ?? "")
+    if options.keyFile == nil {
+      add("keys", "none: anyone who can reach the address can join and read the traffic")
+    }
+    add("keys", .keys, setup.keys?.sealing.map { "\($0) encrypts traffic" } ?? "")
     add("identity", .identity, "signs the agent's announcements")
   }
 
@@ -193,7 +197,7 @@ struct AgentCheck {
 
   private mutating func webPage() {
     guard let address = options.webAddress else { return }
-    add("web token", .webToken, "must be known to read the web page")
+    add("web token", .webToken, "required to read the web page")
     do throws(ControlFailure) {
       try ListeningPlace(address).stop()
       add("web page", address.text)
@@ -228,10 +232,10 @@ struct AgentCheck {
 
   private mutating func data() {
     guard let directory = options.node.dataDirectory else {
-      return add("data", "none: members and tuples are forgotten at the end")
+      return add("data", "none: members and tuples are lost at exit")
     }
     let exists: Bool = access(directory, F_OK) == 0
-    add("data", directory + (exists ? "" : ", which will be made"))
+    add("data", directory + (exists ? "" : ", which will be created"))
     // No fault: a service retries, and a reload needs no room.
     guard SharedFiles.room(in: exists ? directory : PathCheck.parent(of: directory)) == 0 else { return }
     condition += (condition.isEmpty ? " only when" : " and") + " the volume of its data has room"

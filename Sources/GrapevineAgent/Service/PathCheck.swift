@@ -32,7 +32,7 @@ struct PathCheck {
       if let fault = Self.fault(ofFilesIn: directory) { return fault }
     } else if lstat(directory, &status) == 0 {
       return
-        "the data directory \(directory) is a link that leads nowhere: mount its volume, or name another directory"
+        "the data directory \(directory) is a broken symbolic link: mount its volume, or name another directory"
     } else if sandbox?.creates(directory) != true, let error = Self.refusal(of: Self.parent(of: directory)) {
       return "\(SnapshotError.notCreated(directory: directory, error: error))"
     }
@@ -55,11 +55,11 @@ struct PathCheck {
   func fault(ofControl path: String, for use: ControlSocket.Use = .control) -> String? {
     var status = stat()
     if lstat(path, &status) == 0, status.st_mode & S_IFMT != S_IFSOCK {
-      return "\(path) is there and is no socket: choose another path with \(use.option)"
+      return "\(path) exists and is not a socket: choose another path with \(use.option)"
     }
     let directory = Self.parent(of: path)
     if !isCreated(directory), let error = Self.refusal(of: directory) {
-      return "\(ControlFailure("no \(use.noun) can be made at \(path)", error: error))"
+      return "\(ControlFailure("no \(use.noun) can be created at \(path)", error: error))"
     }
     return sandbox?.fault(of: directory, isWritten: true)
   }
@@ -75,7 +75,7 @@ struct PathCheck {
       try UnixSocket.check(path: path)
       guard access(place.directory, F_OK) == 0 else {
         return Self.refusal(of: Self.parent(of: place.directory)).map {
-          "\(ControlFailure("the directory \(place.directory) cannot be made", error: $0))"
+          "\(ControlFailure("the directory \(place.directory) cannot be created", error: $0))"
         }
       }
       try place.check()

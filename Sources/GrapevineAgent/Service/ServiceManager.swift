@@ -58,7 +58,7 @@ struct ServiceManager: Sendable {
   func restartProgram() -> String {
     for (name, value) in variables { setenv(name, value, 1) }
     if let name = CommandLine.arguments.first { execvp(name, CommandLine.unsafeArgv) }
-    return "the agent cannot start itself again (\(String(cString: strerror(errno)))): start it"
+    return "the agent cannot restart itself (\(String(cString: strerror(errno)))): start it"
   }
 
   /// Sends the states in one datagram. Errors are ignored: the manager may have exited.

@@ -92,7 +92,7 @@ struct ServiceSandbox {
     let advice = "run 'systemctl edit \(Self.unit)', and add"
     if isBelow(["/tmp", "/var/tmp"]), values["PrivateTmp"] == "yes" {
       return
-        "the service cannot use \(path), since it has directories of its own for temporary files: choose another place"
+        "the service cannot use \(path), because it has private temporary directories: choose another place"
     }
     if isBelow(["/home", "/root", "/run/user"]), let home = values["ProtectHome"], home != "no" {
       return "the service cannot use \(path): \(advice) ProtectHome=no below [Service]"

@@ -53,7 +53,7 @@ enum SettingsFile {
         lines.append(Line(place: place, arguments: arguments))
         guard let name = single(arguments) else { continue }
         if let first = places.updateValue(index + 1, forKey: name) {
-          throw AgentCommand.table.failure("\(name) is in line \(first) already; keep one of them")
+          throw AgentCommand.table.failure("\(name) is already set in line \(first); keep one of them")
         }
       } catch {
         throw error.at(place)
@@ -108,7 +108,7 @@ enum SettingsFile {
   private static func option(in bytes: ArraySlice<UInt8>) throws(UsageError) -> [String]? {
     let table = AgentCommand.table
     if let byte = firstStrangeByte(bytes) {
-      throw table.failure("\(byte) of the line is no UTF-8; save the file as UTF-8")
+      throw table.failure("\(byte) of the line is not UTF-8; save the file as UTF-8")
     }
     let line = trimmed(Substring(decoding: bytes, as: UTF8.self))
     guard let first = line.first, first != "#" else { return nil }
@@ -156,7 +156,7 @@ enum SettingsFile {
     }
     guard !hasLooseQuote(text), !parts.contains(where: hasLooseQuote) else {
       throw AgentCommand.table.failure(
-        "\(name) is \(text), with a quote mark that has no partner; put all of the value in quotes, or none of it"
+        "\(name) is \(text), with an unmatched quote; quote the whole value, or none of it"
       )
     }
     return String(text)

@@ -50,7 +50,7 @@ struct WebPage: Sendable {
       if hasWorked { pause = Self.pauses.lowerBound }
       _ = poll(nil, 0, Int32(pause) * 1_000)
       // Behind the pause: a service manager ends this process together with that program.
-      if let ended { log.complain("the program of the web page has ended (\(ended)), and is started again") }
+      if let ended { log.complain("the web server exited (\(ended)), and is being restarted") }
       pause = min(2 * pause, Self.pauses.upperBound)
       do throws(ControlFailure) { page = try again.serve() } catch {
         page = nil

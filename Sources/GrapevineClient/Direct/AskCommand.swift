@@ -8,38 +8,41 @@ import GrapevineCore
 package enum AskCommand {
   package static let table = CommandLineTable(
     name: "ask",
-    summary: "Asks other members through an agent on this machine, and prints their answers.",
+    summary: "Sends a request to other members through the local agent, and prints their replies.",
     options: [
       Option(
         name: "--to", placeholder: "MEMBER", value: .list,
-        help: "Ask the member of this name or address; may be given several times", defaultText: "all members"
+        help: "Ask only the member with this name or address. Repeatable", defaultText: "all members"
       ),
       Option(
         name: "--tag", placeholder: "KEY=VALUE", value: .text(default: ""),
-        help: "Ask all members that have this tag with this value, or one like this pattern, such as role=w*"),
+        help: "Ask only members with this tag. The value may be a pattern, such as role=w*"),
       Option(
         name: "--within", placeholder: "TIME", value: .time(0.001...86_400, default: 5),
-        help: "Time to wait for answers"),
+        help: "How long to wait for replies"),
       .agent, .agentJSON,
     ],
     operands: [
       Operand(
-        name: "QUESTION", help: "The question; - or nothing: standard input, up to its end",
+        name: "QUESTION", help: "The request. If it is - or omitted, it is read from standard input",
         isRequired: false,
         takesBytes: true
       )
     ],
     notes: """
-      Only agents started with --answer COMMAND answer. The command receives the question on its standard input, and
-      its output is the answer. A command that prints more than 1 MiB is ended, and gives no answer.
-      Each line of text has the name or address of a member, a tab and its answer, with
-      control characters shown as \\xNN.
+      Only agents started with --answer COMMAND reply. The command reads the request from standard input,
+      and its output is the reply. The replying agent truncates that output to its --answer-limit, one
+      datagram by default, and only its own log reports the truncation. A command that prints more than 1
+      MiB is killed, and sends no reply.
+
+      Each line of text output contains a member's name or address, a tab and the reply. Control
+      characters are shown as \\xNN.
       """,
     exitCodes: [
-      (ExitCode.success, "all members that were asked have answered"),
-      (ExitCode.failure, "no agent, no answer from it, or no such member"),
-      (ExitCode.broken, "the timeout expired before all had answered, or nobody was there to ask"),
-      (ExitCode.usage, "the command line cannot be understood"),
+      (ExitCode.success, "every member that was asked replied"),
+      (ExitCode.failure, "no agent is running, the agent did not respond, or there is no such member"),
+      (ExitCode.broken, "the timeout expired before all members replied, or there was no member to ask"),
+      (ExitCode.usage, "invalid command line"),
     ],
     example: """
       grapevine agent --bind 127.0.0.1:0 --join 127.0.0.1:7946 --name web-1 --tag role=web --answer uptime
@@ -53,7 +56,7 @@ package enum AskCommand {
     words.time = .milliseconds(Int(arguments.seconds("--within") * 1_000))
     if words.members.contains("") { throw table.failure("--to is empty; it must name a member") }
     if arguments.has("--tag") {
-      guard words.members.isEmpty else { throw table.failure("found --to and --tag; one is allowed") }
+      guard words.members.isEmpty else { throw table.failure("--to and --tag cannot be combined") }
       let parts = arguments.text("--tag").split(
         separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
       guard parts.count == 2, !parts[0].isEmpty else {
@@ -81,11 +84,11 @@ package enum AskCommand {
       }
       let (answers, expected) = (line["answers"]?.count ?? 0, line["expected"]?.count ?? 0)
       if expected == 0 {
-        Standard.error("grapevine ask: nobody is there to ask\n")
+        Standard.error("grapevine ask: there is no member to ask\n")
         return (nil, ExitCode.broken)
       }
       if answers < expected {
-        Standard.error("grapevine ask: \(answers) of \(expected) members have answered\n")
+        Standard.error("grapevine ask: \(answers) of \(expected) members replied\n")
       }
       return (nil, answers >= expected ? ExitCode.success : ExitCode.broken)
     }

@@ -40,7 +40,7 @@ struct DirectCall {
       throw ControlFailure("\(file.map(quoted) ?? "standard input") cannot be read, \(error.reason)")
     }
     guard !isTyped || !value.isEmpty else {
-      throw ControlFailure("there is no message, as standard input is empty: write \"\" for an empty one")
+      throw ControlFailure("standard input is empty: to send an empty message, pass \"\"")
     }
     return value
   }

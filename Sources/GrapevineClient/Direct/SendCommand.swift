@@ -8,33 +8,33 @@ import GrapevineCore
 package enum SendCommand {
   package static let table = CommandLineTable(
     name: "send",
-    summary: "Sends a message to one member or to all, through an agent on this machine.",
+    summary: "Sends a message to all members, or to one member, through the local agent.",
     options: [
       Option(
         name: "--to", placeholder: "MEMBER", value: .text(default: ""),
         help:
-          "The member's name or address: only it receives the message, and the command waits for its confirmation",
+          "Send only to the member with this name or address, and wait for its acknowledgement",
         defaultText: "all members"),
       Option(
         name: "--count", placeholder: "TIME", value: .time(0.001...86_400, default: 5),
         help:
-          "Print how many members have received the whole message, until all have or the time is over; then ask the others, and name "
-          + "them; cannot be combined with --topic, --order and --urgent",
-        defaultText: "do not count"),
+          "Wait up to TIME for delivery receipts and print their count, then query the remaining members "
+          + "and list any that did not confirm. Cannot be combined with --topic, --order or --urgent",
+        defaultText: "no receipts"),
       Option(
         name: "--topic", placeholder: "NAME", value: .text(default: ""),
-        help: "Send it in this topic: only subscribers receive it, such as agents with --topic NAME",
-        defaultText: "to all members"),
+        help: "Publish to this topic. Only subscribers receive the message, such as agents with --topic NAME",
+        defaultText: "no topic, so all members receive it"),
       Option(
         name: "--order", placeholder: "ORDER", value: .choice(["none", "fifo", "causal"], default: "none"),
         help:
-          "fifo: after what the agent sent before in the topic with an order; causal: also after whatever causal message it "
-          + "had delivered or sent; or none"),
+          "The delivery order. fifo: after this agent's earlier ordered messages in the topic. causal: "
+          + "also after every causal message that this agent has delivered or sent. none: unordered"),
       Option(
         name: "--urgent", value: .flag,
         help:
-          "Overtake all queued messages, here and on the way; the message must fit into a datagram. Cannot be combined with "
-          + "--to, --count and --order"),
+          "Bypass all queued messages, at this agent and at forwarding members. The message must fit in "
+          + "one datagram. Cannot be combined with --to, --count or --order"),
       Option(
         name: "--file", placeholder: "PATH", value: .text(default: ""),
         help: "Send the content of this file", defaultText: "TEXT", takesBytes: true),
@@ -42,21 +42,27 @@ package enum SendCommand {
     ],
     operands: [
       Operand(
-        name: "TEXT", help: "The message; - or nothing: standard input, up to its end", isRequired: false,
+        name: "TEXT", help: "The message. If it is - or omitted, it is read from standard input",
+        isRequired: false,
         takesBytes: true)
     ],
     notes: """
-      Agents print a message to all as any other, and one to themselves with "direct" before it. A message may be
-      as long as the agent allows, 64 MiB by default, whatever its topic and order.
+      Receiving agents print the message, marked "direct" if it was sent with --to. The size limit is the
+      agent's --message-limit, 64 MiB by default, for any topic and order.
       """,
     exitCodes: [
       (
         ExitCode.success,
-        "the agent accepted the message; with --to it was confirmed, with --count all members have it"
+        "the agent accepted the message; with --to, the receiver acknowledged it; with --count, all "
+          + "members received it"
       ),
-      (ExitCode.failure, "no agent, no answer, no such member, or nothing was confirmed"),
-      (ExitCode.broken, "with --count: the timeout expired before all members had it"),
-      (ExitCode.usage, "the command line cannot be understood"),
+      (
+        ExitCode.failure,
+        "no agent is running, the agent did not respond, there is no such member, or the receiver did "
+          + "not acknowledge"
+      ),
+      (ExitCode.broken, "with --count: the timeout expired before all members confirmed"),
+      (ExitCode.usage, "invalid command line"),
     ],
     example: """
       grapevine send "the database is read-only"
@@ -69,7 +75,7 @@ package enum SendCommand {
   package static func main(_ list: [String]) throws(UsageError) -> Int32 {
     guard let arguments = try table.parse(list) else { return Standard.output(table.help) }
     guard !arguments.has("--to") || !arguments.has("--count") else {
-      throw table.failure("found --to and --count; one is allowed, as a single member confirms what it gets")
+      throw table.failure("--to and --count cannot be combined: --to already waits for an acknowledgement")
     }
     var words = DirectWords()
     if arguments.has("--to") {
@@ -85,16 +91,17 @@ package enum SendCommand {
     words.order = DirectWords.order(named: arguments.text("--order")) ?? .unordered
     let isPlain = words.topic.isEmpty && words.order == .unordered
     guard isPlain || !arguments.has("--to") else {
-      throw table.failure("found --to beside --topic or --order, which apply only to messages to all")
+      throw table.failure("--to cannot be combined with --topic or --order, which apply only to broadcasts")
     }
     guard isPlain || !arguments.has("--count") else {
-      throw table.failure("found --count beside --topic or --order; only messages without both are counted")
+      throw table.failure("--count cannot be combined with --topic or --order")
     }
     if arguments.has("--urgent") {
       words.isUrgent = true
       for name in ["--to", "--count", "--order"] where arguments.has(name) {
         throw table.failure(
-          "found --urgent and \(name); one is allowed, as urgent messages go to all, without order or count")
+          "--urgent and \(name) cannot be combined: urgent messages are broadcast without ordering or receipts"
+        )
       }
     }
     if arguments.has("--file") {
@@ -102,7 +109,7 @@ package enum SendCommand {
         throw table.failure("--file is empty; it must name a file")
       }
       guard arguments.operand == nil else {
-        throw table.failure("found --file and \(quoted(arguments.operand ?? "")); one is allowed")
+        throw table.failure("--file cannot be combined with the text \(quoted(arguments.operand ?? ""))")
       }
     }
     if arguments.has("--count") { words.time = .milliseconds(Int(arguments.seconds("--count") * 1_000)) }
@@ -132,10 +139,10 @@ package enum SendCommand {
       }
       if case .array(let names)? = line["missing"] {
         let list = names.compactMap(\.text).map(Terminal.printable).joined(separator: ", ")
-        Standard.error("grapevine send: not known to have it: \(list)\n")
+        Standard.error("grapevine send: not confirmed by: \(list)\n")
       }
-      guard members > 0 else { return ("no other member is there\n", ExitCode.success) }
-      let text = isEnd ? nil : "\(count) of \(members) other members have it\n"
+      guard members > 0 else { return ("there are no other members\n", ExitCode.success) }
+      let text = isEnd ? nil : "\(count) of \(members) other members received it\n"
       return (text, count == members ? ExitCode.success : ExitCode.broken)
     }
   }

@@ -7,24 +7,26 @@ package enum RoundTripCommand {
   package static let table = CommandLineTable(
     name: "rtt",
     summary:
-      "Asks an agent that runs on this machine for the round trip between two members. Nothing is sent for it.",
+      "Estimates the round-trip time between two members. The local agent computes the estimate "
+      + "without sending probes.",
     options: [.agent, .agentJSON],
     operands: [
-      Operand(name: "MEMBER", help: "Its name, address or id", isRequired: true),
-      Operand(name: "MEMBER", help: "Another one; without it, the round trip from the agent"),
+      Operand(name: "MEMBER", help: "A member's name, address or id", isRequired: true),
+      Operand(name: "MEMBER", help: "The second member. Without it, the local agent"),
     ],
     notes: """
-      Members estimate round trips from coordinates (Vivaldi), which they exchange. The error is the expected one, and
-      large in the first minutes of a cluster. `grapevine members --near` sorts all members by distance.
+      Members estimate round-trip times from the network coordinates (Vivaldi) that they exchange. The
+      output includes the expected error, which is large during a cluster's first minutes. `grapevine
+      members --near` sorts all members by latency.
 
-      JSON: {"from": ..., "to": ..., "estimate": ..., "estimateError": ...}, the time in nanoseconds and the error as a share
-      of it.
+      JSON: {"from": ..., "to": ..., "estimate": ..., "estimateError": ...}. The estimate is in
+      nanoseconds, and the error is a fraction of the estimate.
       """,
     exitCodes: [
-      (ExitCode.success, "the round trip was printed"),
-      (ExitCode.failure, "one of the members has no coordinate, or no agent answers"),
+      (ExitCode.success, "the estimate was printed"),
+      (ExitCode.failure, "one of the members has no coordinate, or no agent responds"),
       (ExitCode.nothing, "there is no such member"),
-      (ExitCode.usage, "the command line cannot be understood"),
+      (ExitCode.usage, "invalid command line"),
     ],
     example: """
       grapevine rtt web-3

@@ -8,26 +8,27 @@ package enum HealthCommand {
   package static let table = CommandLineTable(
     name: "health",
     summary:
-      "Reports with its exit code whether an agent on this machine is ready: it has the members and tuples of its cluster.",
+      "Checks whether the local agent is ready, which means that it has received the cluster's "
+      + "members and tuples. The exit code reports the result.",
     options: [
       Option(
         name: "--within", placeholder: "TIME", value: .time(0.01...3_600, default: 2),
-        help: "Time for the agent to answer"),
+        help: "Timeout for the agent's response"),
       Option(
         name: "--members", placeholder: "N", value: .integer(1...1_000_000, default: 1),
-        help: "The least number of members that must be alive, this one among them"),
+        help: "Also require at least this many live members, including this agent"),
       .agent, .agentJSON,
     ],
     notes: """
-      For the health checks of containers and services, and for deploys that replace one agent after the other. An agent
-      that still joins, or receives the tuples of its cluster, is not ready: allow time at the start, as with
-      HEALTHCHECK --start-period or a startupProbe. Once it is ready, it stays so until it leaves, even
-      alone. So a deploy should ask for --members.
+      Use this command for health checks of containers and services, and for rolling deploys. An agent is
+      not ready while it is joining or receiving the cluster's tuples, so allow time for startup, for
+      example with HEALTHCHECK --start-period or a startupProbe. A ready agent stays ready until it
+      leaves, even if it loses all other members. A rolling deploy should therefore pass --members.
       """,
     exitCodes: [
       (ExitCode.success, "the agent is ready"),
-      (ExitCode.failure, "it is not, has too few members, does not answer, or does not run"),
-      (ExitCode.usage, "the command line cannot be understood"),
+      (ExitCode.failure, "the agent is not ready, sees too few members, does not respond, or is not running"),
+      (ExitCode.usage, "invalid command line"),
     ],
     example: """
       grapevine health

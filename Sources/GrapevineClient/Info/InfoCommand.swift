@@ -8,28 +8,31 @@ import GrapevineTransport
 package enum InfoCommand {
   package static let table = CommandLineTable(
     name: "info",
-    summary: "Asks an agent that runs on this machine for its identity, state and neighbours.",
+    summary: "Shows the identity, state and neighbours of the local agent.",
     options: [
-      Option(name: "--counters", value: .flag, help: "Print what it has counted since it started"),
+      Option(name: "--counters", value: .flag, help: "Print the agent's counters since it started"),
       Option(
         name: "--openmetrics", value: .flag,
-        help: "Print its state and its counters in the text format of OpenMetrics, which Prometheus reads"),
+        help: "Print the state and counters in the OpenMetrics text format, which Prometheus reads"),
       Option(
         name: "--prometheus", value: .flag,
-        help: "Print the same in the older format of Prometheus, which node_exporter reads from files"),
+        help: "Print the state and counters in the older Prometheus text format, for node_exporter's "
+          + "textfile collector"),
       .agent, .agentJSON,
     ],
     notes: """
-      "waiting" is the work that the agent has accepted and not yet finished; numbers that stay high mean that a neighbour, the disk
-      or a reader does not keep up. Docs/troubleshooting.md explains the counters to watch.
+      "waiting" is the work that the agent has accepted but not yet finished. If these numbers stay high,
+      a neighbour, the disk or a subscriber is not keeping up. Docs/troubleshooting.md explains which
+      counters to watch.
 
-      JSON: a line {"neighbour": ..., "address": ..., "roundTrip": ...} for each neighbour, with the time in nanoseconds,
-      then {"end": true, "name": ..., ...}. With --counters there is only {"end": true, "datagramsSent": ..., ...}.
+      JSON: a line {"neighbour": ..., "address": ..., "roundTrip": ...} for each neighbour, with the time
+      in nanoseconds, then {"end": true, "name": ..., ...}. With --counters, the only line is {"end":
+      true, "datagramsSent": ..., ...}.
       """,
     exitCodes: [
-      (ExitCode.success, "the agent has answered"),
-      (ExitCode.failure, "no agent, several agents, or no answer"),
-      (ExitCode.usage, "the command line cannot be understood"),
+      (ExitCode.success, "the agent responded"),
+      (ExitCode.failure, "no agent or several agents are running, or the agent did not respond"),
+      (ExitCode.usage, "invalid command line"),
     ],
     example: """
       grapevine info
@@ -46,7 +49,7 @@ package enum InfoCommand {
     let forms = ["--openmetrics", "--prometheus"].filter(arguments.has)
     guard let form = forms.first else { return arguments.has("--counters") ? counters(call) : state(call) }
     guard forms.count == 1, !arguments.has("--counters"), !arguments.has("--json") else {
-      throw table.failure("found \(form) beside another form of output; one is allowed")
+      throw table.failure("\(form) cannot be combined with another output format")
     }
     return metrics(call, form == "--prometheus" ? .prometheus : .openMetrics)
   }

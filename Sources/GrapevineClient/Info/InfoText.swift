@@ -20,7 +20,8 @@ enum InfoText {
     add("other cluster", info["otherCluster"]?.text)
     if let seals = info["seals"]?.truth, let acceptsPlain = info["acceptsPlain"]?.truth {
       add(
-        "traffic", (seals ? "sealed" : "plain") + (acceptsPlain ? "; hosts without a key are accepted" : ""))
+        "traffic",
+        (seals ? "encrypted" : "unencrypted") + (acceptsPlain ? "; hosts without a key are accepted" : ""))
     }
     if case .object(let tags)? = info["tags"] {
       add("tags", Tags.text(tags.compactMapValues(\.text), separator: " "))
@@ -29,21 +30,26 @@ enum InfoText {
     add("health", health(info["localHealth"]?.count ?? 0))
     add("members", members(info["counts"]))
     add(
-      "cut off",
+      "isolated",
       info["cutOff"]?.truth == true
-        ? "no other member answers: check the network, unless they have all failed" : nil)
-    add("slow", names(info["slow"]).map { "\($0): senders wait; see --leave-slow-after" })
+        ? "no other member responds: check the network, unless they have all failed" : nil)
     add(
-      "left behind",
-      names(info["leftBehind"]).map { "\($0): too slow, so messages arrive late there, or are missed" })
+      "slow",
+      names(info["slow"]).map { "\($0): publishers are slowed by back pressure; see --leave-slow-after" })
+    add(
+      "lagging",
+      names(info["leftBehind"]).map {
+        "\($0): too slow, and no longer waited for, so messages arrive late there or are lost"
+      })
     add("regions", regions(info))
-    add("gateway", info["gateway"]?.text.map { "\($0) passes messages between this region and others" })
+    add("gateway", info["gateway"]?.text.map { "\($0) forwards messages between this region and others" })
     add("tuples", number(info["tuples"]))
-    add("removals", removals(info["removals"]))
-    add("log", log(info))
+    add("tombstones", removals(info["removals"]))
+    add("retained", retention(info))
     add("redis", info["redis"].map { "\($0["address"]?.text ?? ""): \(pairs($0) ?? "")" })
     add("data", info["data"]?.text)
-    add("member", [info["id"]?.text, info["member"]?.text].compactMap { $0 }.joined(separator: ", run "))
+    add(
+      "member", [info["id"]?.text, info["member"]?.text].compactMap { $0 }.joined(separator: ", instance "))
     add(
       "process",
       [number(info["process"]), info["version"]?.text].compactMap { $0 }.joined(separator: ", version "))
@@ -59,12 +65,12 @@ enum InfoText {
     return progress(info).map { "\(time), not ready: \($0)" } ?? time
   }
 
-  private static func log(_ info: JSONValue) -> String? {
+  private static func retention(_ info: JSONValue) -> String? {
     guard let seconds = info["keptSeconds"]?.count, let bytes = info["keptBytes"]?.count,
       let budget = info["limits"]?["keptBytes"]?.count
     else { return nil }
     let tenths: Int = Int((Double(bytes) * 10 / 1_048_576).rounded())
-    return "covers an absence of \(seconds) s, with \(tenths / 10).\(tenths % 10)MiB of "
+    return "the last \(seconds) s of messages, \(tenths / 10).\(tenths % 10)MiB of "
       + "\(ByteText.text(Int(clamping: budget))) (--keep)"
   }
 
@@ -73,18 +79,19 @@ enum InfoText {
     guard let present = info["tupleProgress"]?["present"]?.count,
       let expected = info["tupleProgress"]?["expected"]?.count
     else { return nil }
-    guard present < expected else { return "it compares its tuples with others, or waits for a contact" }
+    guard present < expected else { return "it is synchronizing its tuples, or waiting for a seed" }
     return "it has \(present) of \(expected) tuples"
   }
 
   /// Returns how many removals are remembered, and their expiry.
   static func removals(_ value: JSONValue?) -> String? {
     guard let count = value?["count"]?.count, let until = value?["until"]?.count else { return nil }
-    return "\(count) remembered until \(WallClock.date(until)) at the latest"
+    return "\(count) retained until \(WallClock.date(until)) at the latest"
   }
 
   static func health(_ value: UInt64) -> String {
-    value == 0 ? "0, well" : "\(value) of 8: its own probes fail, or others suspect it wrongly"
+    value == 0
+      ? "good (0 of 8)" : "degraded (\(value) of 8): its probes fail, or other members wrongly suspect it"
   }
 
   static func members(_ counts: JSONValue?) -> String {
@@ -112,7 +119,7 @@ enum InfoText {
     guard case .object(let regions)? = info["regions"] else { return nil }
     let counts = regions.compactMapValues(\.count).sorted { $0.key < $1.key }.map { "\($0.key) \($0.value)" }
     guard case .array(let strays)? = info["withoutRegion"] else { return list(counts) }
-    return list(counts) + "; give --region also to " + list(strays.compactMap(\.text))
+    return list(counts) + "; --region is missing on " + list(strays.compactMap(\.text))
   }
 
   /// Returns the first names of a list; nil without a list.
@@ -131,7 +138,7 @@ enum InfoText {
       limits?[name]?.count.map { "\($0) \(name)" }
     }
     let sizes = [
-      ("messageBytes", "a message"), ("rate", "a second"), ("linkRate", "a second and neighbour"),
+      ("messageBytes", "per message"), ("rate", "per second"), ("linkRate", "per second and neighbour"),
     ].compactMap { key, name in limits?[key]?.count.map { "\(ByteText.text(Int(clamping: $0))) \(name)" } }
     return (counts + sizes).joined(separator: ", ")
   }

@@ -12,7 +12,7 @@ struct Readiness: Sendable, Equatable {
 
   static let option = Option(
     name: "--wait-ready", placeholder: "TIME", value: .time(0...86_400, default: 0),
-    help: "First wait up to this time until the agent runs and is ready, and fail if it is not",
+    help: "Wait up to this long for the agent to be running and ready, and fail otherwise",
     defaultText: "no wait")
 
   init(_ arguments: Arguments) {
@@ -23,11 +23,11 @@ struct Readiness: Sendable, Equatable {
   static func warning(for line: JSONValue, of command: String) -> String? {
     if line["cutOff"]?.truth == true, line["ready"]?.truth == true {
       return
-        "grapevine \(command): the agent has lost all other members, so its answer may be incomplete or out of date: check its network\n"
+        "grapevine \(command): the agent has lost all other members, so the result may be incomplete or out of date: check its network\n"
     }
     guard line["ready"]?.truth == false else { return nil }
     return
-      "grapevine \(command): the agent is not ready, so its answer may be incomplete or out of date: add --wait-ready 30s to wait\n"
+      "grapevine \(command): the agent is not ready, so the result may be incomplete or out of date: add --wait-ready 30s to wait\n"
   }
 
   /// Waits for an agent, if the option asks for that.
@@ -39,7 +39,8 @@ struct Readiness: Sendable, Equatable {
         let path: String = try MembersCommand.path(of: agent)
         let line: [UInt8] = try ControlConnection(path: path, request: "health").next(within: 2_000) ?? []
         if (try? JSONReader.read(line[...])).map(HealthCommand.isReady) == true { return }
-        throw ControlFailure("the agent at \(path) is not ready within --wait-ready: its log has the reason")
+        throw ControlFailure(
+          "the agent at \(path) was not ready within --wait-ready: see its log for the reason")
       } catch {
         guard MonotonicClock.now() < end else { throw error }
       }

@@ -8,27 +8,27 @@ package enum KeygenCommand {
   package static let table = CommandLineTable(
     name: "keygen",
     summary:
-      "Generates a key for a cluster, or an identity for a member, and writes it to a new file, which only its owner can "
-      + "read.",
+      "Generates an encryption key for a cluster, or an identity for a member, and writes it to a "
+      + "new file that only its owner can read.",
     options: [
       Option(
         name: "--identity", value: .flag,
-        help: "Generate a member's identity, with which it signs its announcements")
+        help: "Generate an identity, with which one member signs its announcements")
     ],
-    operands: [Operand(name: "FILE", help: "The file, which must not exist yet", isRequired: true)],
+    operands: [Operand(name: "FILE", help: "The file to create. It must not exist yet", isRequired: true)],
     notes: """
-      The key is 32 random bytes. Its name, which is printed and is no secret, follows from them. Copy the file to every
-      member over a channel that nobody else can read, with mode 0600 and the user that runs the agent as its owner; then
-      'grapevine agent --keys FILE'. To change the key of a running cluster, generate a new one into another file and see
-      'grapevine keys --help'.
+      The key is 32 random bytes. The command prints the key's name, which is derived from the key and is
+      not secret. Copy the file to every member over a secure channel, set its mode to 0600, and make the
+      agent's user its owner. Then run 'grapevine agent --keys FILE'. To rotate the key of a running
+      cluster, generate a new key in another file and see 'grapevine keys --help'.
 
-      An identity is a key pair (Ed25519) of one member alone: generate it where the member runs, and copy it nowhere. Its
-      public key, which is printed, is no secret.
+      An identity is an Ed25519 key pair that belongs to a single member. Generate it on the member's
+      machine, and do not copy it. The command prints the public key, which is not secret.
       """,
     exitCodes: [
       (ExitCode.success, "the file was written"),
       (ExitCode.failure, "the file already exists, or cannot be written"),
-      (ExitCode.usage, "the command line cannot be understood"),
+      (ExitCode.usage, "invalid command line"),
     ],
     example: """
       grapevine keygen /var/lib/grapevine/keys

@@ -11,54 +11,65 @@ package enum KeysCommand {
   package static let table = CommandLineTable(
     name: "keys",
     summary: """
-      Shows and changes the keys with which a running agent, or the agents that will use a file, seal what they
-      send. Keys are shown by name only.
+      Lists and changes the encryption keys of a running agent, or the keys in a file. Only the names of
+      keys are shown.
       """,
     options: [
       .agent,
       Option(
         name: "--all", value: .flag,
-        help: "Change the keys of all members through this agent, and print which of them lack one"),
+        help:
+          "Apply the change to all members through this agent, and list the members that are missing a key"),
       Option(
         name: "--force", value: .flag,
         help:
-          "With --all, use or retire a key although some members lack it, still seal with it, or do not answer"
+          "With --all, use or retire a key even if some members are missing it, still encrypt with it, "
+          + "or do not respond"
       ),
       Option(
         name: "--file", placeholder: "FILE", value: .text(default: ""),
-        help: "Change this file of keys, of an agent that does not run, and ask no agent", defaultText: "none"
+        help: "Edit this key file directly, for an agent that is not running", defaultText: "none"
       ),
-      Option(name: "--json", value: .flag, help: "Print JSON, one object a line"),
+      Option(name: "--json", value: .flag, help: "Print one JSON object per line"),
     ],
     operands: [
       Operand(
         name: "VERB", help: "list, install FILE, use KEY, retire KEY, keep KEY, or policy STEP",
         isRequired: true),
-      Operand(name: "WHAT", help: "The file, the key's name or the step"),
+      Operand(name: "WHAT", help: "The key file, the key's name, or the policy step"),
     ],
     notes: """
-      list      Show the names of the keys; an asterisk stands before the one that seals.
-      install   Add the keys of a file, which 'grapevine keygen' wrote: they open from now on.
-      use       Seal with that key from now on. Do so once every member has it.
-      retire    Remove that key for good. Do so once every member seals with another one, and what was sealed with
-                it has arrived.
-      keep      Seal with that key, and retire all others. Run it on each member that stays, to exclude another one.
-      policy    Ask for, or with a step change, what a running agent sends and accepts: require-plain, send-plain
-                (accepts both), send-sealed (accepts both), require-sealed. Members at neighbouring steps understand each
-                other. With --data it outlasts a restart, unless --plaintext then differs.
+      list      List the names of the keys. An asterisk marks the key that encrypts.
+      install   Add the keys from a file that 'grapevine keygen' created. The agent can then decrypt
+                with them.
+      use       Encrypt with this key from now on. Run it once every member has installed the key.
+      retire    Remove this key permanently. Run it once every member encrypts with another key, and
+                traffic encrypted with this key has arrived.
+      keep      Encrypt with this key, and retire all other keys. To exclude a member, run it on each
+                of the remaining members.
+      policy    Show or set what a running agent sends and accepts: require-plain, send-plain (accepts
+                both), send-sealed (accepts both) or require-sealed. "Sealed" means encrypted. Members
+                at adjacent steps can communicate. With --data, the step survives a restart unless
+                --plaintext has changed.
 
-      A running agent saves every change in the file of its
-      --keys before applying it. A cluster changes its key without losing a message in three steps, each on all members
-      before the next: install, use, retire. With --all each of them is one command. New keys then travel to the others
-      sealed with the present one: where that may be known to strangers, copy the file to each member instead. A member that was away rejoins by itself as long as it has a key that
-      seals for others, and others still open what it seals; after that, install the new key into its file and use it
-      there: 'grapevine keys install NEW --file FILE', then use and retire.
+      A running agent saves every change to its --keys file before applying it. To rotate a key without
+      losing messages, run install, use and retire, and finish each step on all members before you start
+      the next. With --all, each step is one command. The new key is then sent encrypted with the current
+      key, so if the current key may be compromised, copy the file to each member instead.
+
+      A member that was offline rejoins by itself as long as it has the key that the other members encrypt
+      with, and they can still decrypt its traffic. Otherwise, add the new key to its file with 'grapevine
+      keys install NEW --file FILE', then run use and retire on that file.
       """,
     exitCodes: [
       (ExitCode.success, "done"),
-      (ExitCode.failure, "no agent answers, it has no keys, or the keys or their file do not allow it"),
-      (ExitCode.broken, "with --all: not all members have what they should have"),
-      (ExitCode.usage, "the command line cannot be understood"),
+      (
+        ExitCode.failure,
+        "no agent responds, the agent has no keys, or the change is not possible with these keys or "
+          + "their file"
+      ),
+      (ExitCode.broken, "with --all: some members do not have the expected keys"),
+      (ExitCode.usage, "invalid command line"),
     ],
     example: """
       grapevine keygen new-key
@@ -72,11 +83,11 @@ package enum KeysCommand {
   package static func main(_ list: [String]) throws(UsageError) -> Int32 {
     guard let arguments = try table.parse(list) else { return Standard.output(table.help) }
     guard !arguments.has("--agent") || !arguments.has("--file") else {
-      throw table.failure("--agent and --file exclude each other: the keys of an agent, or those of a file")
+      throw table.failure("--agent and --file cannot be combined: change either a running agent or a file")
     }
     let change = try KeysChange(arguments.operands)
     guard !arguments.has("--force") || arguments.has("--all") else {
-      throw table.failure("--force means nothing without --all")
+      throw table.failure("--force requires --all")
     }
     guard case .install(let file) = change, !arguments.has("--file") else {
       return try run(change, arguments)
@@ -141,7 +152,7 @@ package enum KeysCommand {
       throw ControlFailure(saidByAgent: reason)
     }
     guard let state = KeysState(value) else {
-      throw ControlFailure("the agent's answer cannot be understood")
+      throw ControlFailure("the agent's response is invalid")
     }
     if let warning = value["warning"]?.text {
       Standard.error("grapevine keys: \(Terminal.printable(warning))\n")
@@ -151,9 +162,13 @@ package enum KeysCommand {
 
   /// Changes the keys of all members through an agent.
   private static func changeAll(_ change: KeysChange, _ arguments: Arguments) throws(UsageError) -> Int32 {
-    guard !arguments.has("--file") else { throw table.failure("found --all and --file; one is allowed") }
-    if case .policy = change { throw table.failure("the policy is set on each agent: remove --all") }
-    if case .keep = change { throw table.failure("keep is run on each member that stays: remove --all") }
+    guard !arguments.has("--file") else { throw table.failure("--all and --file cannot be combined") }
+    if case .policy = change {
+      throw table.failure("the policy must be set on each agent separately: remove --all")
+    }
+    if case .keep = change {
+      throw table.failure("keep must be run on each remaining member separately: remove --all")
+    }
     let words =
       ["cluster-keys"] + change.words { SharedFiles.absolute($0) }
       + (arguments.has("--force") ? ["force"] : [])

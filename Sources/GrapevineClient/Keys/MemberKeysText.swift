@@ -30,26 +30,28 @@ enum MemberKeysText {
   /// Returns advice about members that are away; nil when nothing changes for them.
   private static func advice(_ change: KeysChange) -> String? {
     switch change {
-    case .install: "these members are away: copy the new key into their files before you use it"
-    case .use, .retire: "these members are away, and can rejoin only with the new key in their files"
-    case .list: "these members are away, and may have other keys: check their files before they start"
+    case .install: "these members are offline: copy the new key into their files before you use it"
+    case .use, .retire: "these members are offline, and can rejoin only with the new key in their files"
+    case .list: "these members are offline, and may have other keys: check their files before they start"
     case .keep, .policy: nil
     }
   }
 
   private static func complaint(_ change: KeysChange, isDone: Bool) -> String {
     switch change {
-    case .use(let id) where !isDone: "nothing was changed, since these members lack \(id) or do not answer"
+    case .use(let id) where !isDone:
+      "nothing was changed, because these members are missing \(id) or do not respond"
     case .retire(let id) where !isDone:
-      "nothing was changed, since these members seal with \(id) or do not answer"
+      "nothing was changed, because these members encrypt with \(id) or do not respond"
     case .retire(let id): "these members may still have \(id)"
-    case .use(let id): "these members do not seal with \(id)"
-    case .list, .install, .keep, .policy: "these members lack a key or do not answer"
+    case .use(let id): "these members do not encrypt with \(id)"
+    case .list, .install, .keep, .policy: "these members are missing a key or do not respond"
     }
   }
 
   private static func table(_ members: [JSONValue]) -> String {
-    let columns = TextColumns(header: ["MEMBER", "SEALS", "OPENS TOO", "STEP"], widths: [64, 8, 72, 14])
+    let columns = TextColumns(
+      header: ["MEMBER", "ENCRYPTS", "ALSO DECRYPTS", "STEP"], widths: [64, 8, 72, 14])
     return columns.text(
       members.map { member in
         let name = Terminal.printable(member["name"]?.text ?? member["address"]?.text ?? "?")

@@ -10,62 +10,71 @@ import GrapevineTransport
 package enum ListenCommand {
   package static let table = CommandLineTable(
     name: "listen",
-    summary: "Prints the messages that an agent on this machine delivers, from now on, until Ctrl-C.",
+    summary: "Prints the messages that the local agent delivers, until you press Ctrl-C.",
     options: [
       Option(
         name: "--topic", placeholder: "NAME", value: .list,
         help:
-          "Only messages of this topic, which the agent subscribes to as well; may be given several times",
-        defaultText: "all that the agent receives"),
+          "Subscribe the agent to this topic, and print only its messages. Repeatable",
+        defaultText: "every message that the agent receives"),
       Option(
         name: "--exec", placeholder: "COMMAND", value: .text(default: ""),
         help:
-          "Run this shell command for each message instead of printing it, one after the other; the message is its "
-          + "standard input",
+          "Run this shell command for each message, one at a time, instead of printing it. The message "
+          + "is on standard input",
         defaultText: "print"),
       Option(
         name: "--history", placeholder: "WHAT", value: .choice(["deliver", "skip"], default: "deliver"),
         help:
-          "What to do with messages that were sent before the agent joined: deliver or skip. After --from or a "
-          + "reconnection, only those from before it first joined are skipped",
-        defaultText: "deliver; with --exec skip"),
+          "Whether to deliver or skip messages that were sent before the agent joined. With --from or "
+          + "after reconnecting, skip applies only to messages from before the member first joined",
+        defaultText: "deliver, or skip with --exec"),
       Option(
         name: "--from", placeholder: "WHERE", value: .text(default: "now"),
         help:
-          "Where to begin: now, start for the agent's start, or the \"position\" of the last line that was handled"
+          "Where to start: now, start (when the agent started), or the \"position\" of the last line "
+          + "that you processed"
       ),
       Option(
         name: "--reconnect", value: .flag,
         help:
-          "Wait for an agent that has gone away, and continue with the messages that it has fetched meanwhile"
+          "Reconnect when the agent restarts, and continue with the messages that it fetched in the meantime"
       ),
       Option(
         name: "--events", placeholder: "LEVEL",
         value: .choice(LogLevel.allCases.map { "\($0)" }, default: "info"),
         help:
-          "Print what happens to the agent and its cluster instead of messages: error, warning, info or debug",
+          "Print the agent's log events instead of messages, from this level up: error, warning, info or "
+          + "debug",
         defaultText: "messages"),
       .agent, .agentJSON,
     ],
     notes: """
-      Text: the sender's name or address, the topic in brackets, and the message in one line; control characters are shown
-      as \\xNN. "(history)" and "(may be repeated)" mark a message. "listening" on standard error says that every message from
-      then on is printed or reported. Messages that are sent through the agent itself are printed too.
+      Text output has one line per message: the sender's name or address, the topic in brackets, and the
+      message. Control characters are shown as \\xNN, and a message may be marked "(history)" or "(may be
+      repeated)". Once "listening" appears on standard error, every later message is either printed or
+      reported as missing. Messages sent through this agent are printed too.
 
-      JSON: {"event": "delivery", "sender": ..., "name": ..., "payload": ..., ...}, or "direct" for a message to this agent
-      alone. An agent waits for no listener: one that reads too slowly misses messages, and gets {"event": "missed",
-      "count": ...} in their place. {"event": "gap", "reason": ..., "text": ...} reports messages that the agent has lost, or
-      that came before listening began; they may be of any topic. As text, a line on standard error reports both.
+      JSON: {"event": "delivery", "sender": ..., "name": ..., "payload": ..., ...}. The event is "direct"
+      for a message that was sent only to this agent. The agent never waits for a slow listener: it drops
+      messages and sends {"event": "missed", "count": ...} instead. {"event": "gap", "reason": ...,
+      "text": ...} reports messages of any topic that the agent lost, or that arrived before you started
+      listening. Text output reports both cases on standard error.
 
-      An agent keeps the messages since its start for --from and --reconnect until they exceed 1 MiB, some 1,800 short ones.
-      It has those of a topic only while it is subscribed: give it --topic too, or --data for a restart.
+      For --from and --reconnect, the agent retains the messages since its start until they exceed 2,048
+      messages or 1 MiB. It receives a topic only while it is subscribed, so start the agent with --topic
+      too, or with --data to cover a restart.
 
       \(EventVariables.help(EventVariables.ofMessages))
       """,
     exitCodes: [
-      (ExitCode.success, "SIGINT or SIGTERM was received, or nobody reads the output"),
-      (ExitCode.failure, "no agent, several agents, no answer, or the agent went away without --reconnect"),
-      (ExitCode.usage, "the command line cannot be understood"),
+      (ExitCode.success, "SIGINT or SIGTERM was received, or the output was closed"),
+      (
+        ExitCode.failure,
+        "no agent or several agents are running, the agent did not respond, or it exited and "
+          + "--reconnect was not set"
+      ),
+      (ExitCode.usage, "invalid command line"),
     ],
     example: """
       grapevine listen
@@ -81,7 +90,7 @@ package enum ListenCommand {
       if let fault = DirectWords.fault(ofTopic: topic) { throw table.failure("--topic \(fault)") }
     }
     guard !arguments.has("--exec") || !arguments.has("--json") else {
-      throw table.failure("found --exec and --json; one is allowed, as a command gets the message itself")
+      throw table.failure("--exec and --json cannot be combined: the command receives the raw message")
     }
     guard !arguments.has("--exec") || !arguments.text("--exec").isEmpty else {
       throw table.failure("--exec is empty; it must be a shell command")
@@ -93,7 +102,7 @@ package enum ListenCommand {
     }
     for name in ["--topic", "--exec", "--history", "--from", "--reconnect"]
     where arguments.has("--events") && arguments.has(name) {
-      throw table.failure("found --events and \(name), which applies to messages; one is allowed")
+      throw table.failure("--events cannot be combined with \(name), which applies to messages")
     }
     // Another thread reads and prints; this one waits for a signal.
     Signals.block()

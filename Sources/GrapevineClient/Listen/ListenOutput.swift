@@ -53,7 +53,7 @@ struct ListenOutput {
     if isJSON, hasBegun, hasHistory { return Standard.write(line + [UInt8(ascii: "\n")], to: 1) }
     let value: JSONValue
     do { value = try JSONReader.read(line[...]) } catch {
-      throw ControlFailure("the process at the socket is not an agent: it sent what is \(error)")
+      throw ControlFailure("the process at the socket is not an agent: its response is \(error)")
     }
     if let error = value["error"]?.text {
       throw ControlFailure(saidByAgent: error)
@@ -84,7 +84,7 @@ struct ListenOutput {
 
   private static func reportLoss(_ value: JSONValue) {
     if value["event"]?.text == "missed", let count = value["count"]?.count {
-      warn("\(count) messages were missed: they were not read in time")
+      warn("\(count) messages were dropped because they were not read in time")
     }
     if value["event"]?.text == "gap", let text = value["text"]?.text {
       warn("gap: \(Terminal.printable(text))")

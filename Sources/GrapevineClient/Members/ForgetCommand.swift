@@ -6,23 +6,23 @@ import GrapevineConsole
 package enum ForgetCommand {
   package static let table = CommandLineTable(
     name: "forget",
-    summary: "Removes members that have failed or left from the lists of all members.",
+    summary: "Removes failed or departed members from every member's list.",
     options: [
       Option(name: "--failed", value: .flag, help: "Forget all members that have failed"),
       .agent, .agentJSON,
     ],
-    operands: [Operand(name: "MEMBER", help: "Its name, address or id", isRepeated: true)],
+    operands: [Operand(name: "MEMBER", help: "A member's name, address or id", isRepeated: true)],
     notes: """
-      For machines that were retired. Others are remembered for three days and asked now and then whether they are
-      back. A forgotten member that lives after all is listed again as soon as it is heard, and drops the tuples that
-      were removed meanwhile. Older agents do not know this
-      command; standard error names the members that do not answer.
+      Use this command after you decommission a machine. Otherwise the cluster lists the member for three
+      days, and periodically tries to reconnect to it. If a forgotten member is still running, it is
+      listed again as soon as it makes contact, and it drops the tuples that were removed in the meantime.
+      Members that do not confirm the removal are listed on standard error.
       """,
     exitCodes: [
-      (ExitCode.success, "the members are forgotten"),
-      (ExitCode.failure, "one of them lives, or no agent answers; no member was forgotten"),
-      (ExitCode.nothing, "there is no such member, or with --failed none that has failed"),
-      (ExitCode.usage, "the command line cannot be understood"),
+      (ExitCode.success, "the members were forgotten"),
+      (ExitCode.failure, "one of the members is alive, or no agent responds; no member was forgotten"),
+      (ExitCode.nothing, "there is no such member, or with --failed, no member has failed"),
+      (ExitCode.usage, "invalid command line"),
     ],
     example: """
       grapevine forget web-3
@@ -43,7 +43,7 @@ package enum ForgetCommand {
       }
       return forget(arguments.operands, call)
     }
-    guard arguments.operands.isEmpty else { throw table.failure("found MEMBER and --failed; one is allowed") }
+    guard arguments.operands.isEmpty else { throw table.failure("MEMBER and --failed cannot be combined") }
     var (failed, code): ([String], Int32) = ([], ExitCode.success)
     code = call.run(("members", []), patience: patience, isSilent: true) { line, _ in
       if line["status"]?.text == "failed", let id = line["id"]?.text { failed.append(id) }
@@ -75,6 +75,6 @@ package enum ForgetCommand {
     guard case .array(let names)? = silent, !names.isEmpty else { return }
     let list = names.compactMap(\.text).map(Terminal.printable).joined(separator: ", ")
     Standard.error(
-      "grapevine forget: these members do not answer, and may list it until three days are over: \(list)\n")
+      "grapevine forget: these members did not confirm, and may list it for up to three days: \(list)\n")
   }
 }

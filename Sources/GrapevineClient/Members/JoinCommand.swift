@@ -8,22 +8,23 @@ package enum JoinCommand {
   package static let table = CommandLineTable(
     name: "join",
     summary:
-      "Makes an agent that runs on this machine join other members. Their cluster and its own become one.",
+      "Tells the local agent to join other members. Their cluster and the agent's cluster merge.",
     options: [.agent, .agentJSON],
     operands: [
       Operand(
-        name: "CONTACT", help: "A member: HOST:PORT, a multiaddress, srv:NAME or unix:DIRECTORY/NUMBER",
+        name: "CONTACT", help: "A seed: HOST:PORT, a multiaddress, srv:NAME or unix:DIRECTORY/NUMBER",
         isRequired: true,
         isRepeated: true)
     ],
     notes: """
-      The clusters must have the same --cluster, and keys in common. One contact that answers is enough. Each cluster gets
-      the other's tuples. Its earlier messages are history, and run no commands, except beside agents of 0.5.0 and earlier.
+      Both clusters must have the same --cluster name, and must share their encryption keys. One seed that
+      responds is enough. Each cluster receives the other's tuples, and treats the other's earlier
+      messages as history, which does not trigger --on commands.
       """,
     exitCodes: [
-      (ExitCode.success, "a contact is a member of the agent's cluster"),
-      (ExitCode.failure, "no contact answered within 15 s, or no agent is there to join it"),
-      (ExitCode.usage, "the command line cannot be understood"),
+      (ExitCode.success, "a seed is now a member of the agent's cluster"),
+      (ExitCode.failure, "no seed responded within 15 s, or no local agent is running"),
+      (ExitCode.usage, "invalid command line"),
     ],
     example: "grapevine join 10.0.0.4:7946")
 
@@ -44,20 +45,20 @@ package enum JoinCommand {
 package enum LeaveCommand {
   package static let table = CommandLineTable(
     name: "leave",
-    summary: "Makes an agent that runs on this machine leave its cluster and exit.",
+    summary: "Shuts down the local agent gracefully: it leaves its cluster and exits.",
     options: [.agent, .agentJSON],
     notes: """
-      As SIGTERM does, without the need to know its process. A service manager may start it again. An agent with limits
-      first sends what waits for them, for up to a minute.
+      This has the same effect as SIGTERM, but you do not need the process id. A service manager may
+      restart the agent. An agent with a rate limit first sends its queued messages, for up to a minute.
       """,
     exitCodes: [
       (ExitCode.success, "the agent has left"),
-      (ExitCode.failure, "no agent, several agents, or no answer"),
+      (ExitCode.failure, "no agent or several agents are running, or the agent did not respond"),
       (
         ExitCode.broken,
-        "the agent has left, and other members may lack some of its tuples or messages"
+        "the agent has left, but other members may be missing some of its tuples or messages"
       ),
-      (ExitCode.usage, "the command line cannot be understood"),
+      (ExitCode.usage, "invalid command line"),
     ],
     example: "grapevine leave --agent 7946")
 

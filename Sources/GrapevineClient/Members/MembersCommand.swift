@@ -9,49 +9,57 @@ import GrapevineTransport
 package enum MembersCommand {
   package static let table = CommandLineTable(
     name: "members",
-    summary: "Lists the cluster's members, as an agent on this machine knows them.",
+    summary: "Lists the members of the cluster, as seen by the local agent.",
     options: [
       .agent, Readiness.option,
       Option(
         name: "--name", placeholder: "PATTERN", value: .text(default: ""),
         help:
-          "Only members whose name, or address if they have none, is like this: * stands for any text, ? for a letter",
+          "Show only members whose name matches this pattern: * matches any text, and ? one character. "
+          + "Unnamed members match by address",
         defaultText: "all"),
       Option(
         name: "--tag", placeholder: "KEY[=VALUE]", value: .list,
         help:
-          "Only members that have the tag, with that value or one like it if there is one; if repeated, all of the tags"
+          "Show only members with this tag, and optionally a value or pattern. If repeated, all tags "
+          + "must match"
       ),
       Option(
         name: "--status", placeholder: "LIST", value: .text(default: ""),
-        help: "Only members in these states, with commas in between: alive, suspect, failed, left",
+        help: "Show only members in these states, separated by commas: alive, suspect, failed, left",
         defaultText: "all"),
       Option(
         name: "--round-trips", value: .flag,
         help:
-          "Show the round trips that the agent has measured: to neighbours, and to members that it has probed"
+          "Show the measured round-trip times to neighbours and to members that the agent has probed"
       ),
       Option(
         name: "--near", placeholder: "[MEMBER]", value: .text(default: ""),
-        help: "Show the distance from this member, by name, address or id, and list the nearest first",
-        defaultText: "the agent, if no member follows", alone: ""),
-      Option(name: "--watch", value: .flag, help: "Then print changes of members, until Ctrl-C"),
+        help: "Sort by estimated latency from this member (a name, address or id), nearest first",
+        defaultText: "the local agent, if you name no member", alone: ""),
+      Option(name: "--watch", value: .flag, help: "After the list, print membership changes until Ctrl-C"),
       .agentJSON,
     ],
     notes: """
-      The table has a line for each member that the agent knows, and reports the total, shown or not. An
-      asterisk stands before the agent itself. INCARNATION is how often a member has announced itself, SINCE how long its
-      status is what it is. Control characters in what others chose are shown as \\xNN. Local health is 0 for an agent that
-      trusts its own view and grows to 8 while its own probes fail or it is accused wrongly.
+      The table has one row for each known member, and the totals include members that a filter hides. An
+      asterisk marks the local agent. INCARNATION counts how often a member has announced itself, and
+      SINCE is the time since its status changed. Control characters in names and tags are shown as \\xNN.
+      Local health is 0 for a healthy agent, and rises to 8 while its own probes fail or other members
+      wrongly suspect it.
 
-      JSON: a line {"name": ..., "address": ..., "status": ..., ...} for each member, then {"end": true, "counts": ...,
-      "localHealth": ...}, and with --watch a line {"event": "member", "change": ..., ...} for each change.
+      JSON: a line {"name": ..., "address": ..., "status": ..., ...} for each member, then {"end": true,
+      "counts": ..., "localHealth": ...}, and with --watch a line {"event": "member", "change": ..., ...}
+      for each change.
       """,
     exitCodes: [
       (ExitCode.success, "the list was printed; with --watch, SIGINT or SIGTERM was received"),
-      (ExitCode.failure, "no agent, several agents, no answer, or the agent disconnected during --watch"),
-      (ExitCode.nothing, "no member matches; with --watch that is no failure"),
-      (ExitCode.usage, "the command line cannot be understood"),
+      (
+        ExitCode.failure,
+        "no agent or several agents are running, the agent did not respond, or it disconnected during "
+          + "--watch"
+      ),
+      (ExitCode.nothing, "no member matches (not an error with --watch)"),
+      (ExitCode.usage, "invalid command line"),
     ],
     example: """
       grapevine members
@@ -75,7 +83,7 @@ package enum MembersCommand {
         filter, isJSON: isJSON, showsTimes: showsTimes, showsDistances: arguments.has("--near"))
       return run(agent, output, request: request(arguments))
     }
-    guard !arguments.has("--near") else { throw table.failure("found --near and --watch; one is allowed") }
+    guard !arguments.has("--near") else { throw table.failure("--near and --watch cannot be combined") }
     // Another thread reads and prints; this one waits for a signal.
     Signals.block()
     do {
@@ -119,7 +127,7 @@ package enum MembersCommand {
     for status in arguments.text("--status").split(separator: ",", omittingEmptySubsequences: false) {
       guard MemberRecord.statuses.contains(String(status)) else {
         throw table.failure(
-          "--status has \(quoted(String(status))); allowed are \(MemberRecord.statuses.joined(separator: ", "))"
+          "--status has \(quoted(String(status))); expected one of: \(MemberRecord.statuses.joined(separator: ", "))"
         )
       }
       filter.statuses.insert(String(status))

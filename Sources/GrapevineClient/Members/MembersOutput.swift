@@ -36,7 +36,7 @@ final class MembersOutput {
     do {
       value = try JSONReader.read(line[...])
     } catch {
-      throw ControlFailure("the process at the socket is not an agent: its answer is \(error)")
+      throw ControlFailure("the process at the socket is not an agent: its response is \(error)")
     }
     switch MemberLine(value) {
     case .error(let error, let reason):

@@ -6,37 +6,41 @@ import GrapevineConsole
 package enum OwnerCommand {
   package static let table: CommandLineTable = CommandLineTable(
     name: "owner",
-    summary: "Prints the member that owns a key, and succeeds only on that member.",
+    summary: "Prints the member that owns a key, and exits with 0 only if the local agent is the owner.",
     options: [
       Option(
         name: "--role", placeholder: "ROLE", value: .text(default: ""),
-        help: "The role whose members share the keys", defaultText: "the one that the agent offers"),
+        help: "The role whose members share the keys", defaultText: "the role that the agent offers"),
       Option(
         name: "--count", placeholder: "N", value: .integer(1...1_024, default: 1),
-        help: "Print so many members: the owner, and those that would follow it. It succeeds on each of them"),
+        help: "Print this many members: the owner and its successors. The command succeeds on each of them"),
       Option(
         name: "--least", placeholder: "N", value: .integer(1...16_384, default: 1),
         help:
-          "Fail on the owner unless so many members of the role have answered in the last 1.5 s, this one included. Wait a few round trips for news of "
-          + "a move, and answer for the moment of the question. Give more than half of the most that run at once",
-        defaultText: "the agent answers by its own view"),
+          "Require a quorum: fail on the owner unless this many members of the role, including this "
+          + "agent, responded in the last 1.5 s. The command waits a few round trips for ownership "
+          + "changes, and its result applies to the moment of the request. To prevent split brain, choose "
+          + "a majority of the most members that ever run together",
+        defaultText: "no quorum; the agent uses its own member list"),
       .agent, .agentJSON,
     ],
     operands: [Operand(name: "KEY", help: "Any text, such as the name of a job")],
     notes: """
-      Agents that were started with --offer ROLE share all keys evenly. A key moves only when its owner comes or goes. Without
-      --least, two agents may both own a key while the news of a change travels, and in a partition each side has an owner.
-      A key whose owner was killed has none until that is detected. An agent that was paused for over 3 s or declared failed
-      names no owner for 5 s.
+      Keys are distributed evenly among the agents started with --offer ROLE. A key moves only when its
+      owner joins or leaves. Without --least, two agents may both own a key while a membership change
+      spreads, and each side of a partition has its own owner. If an owner is killed, its keys have no
+      owner until the failure is detected. An agent that was paused for over 3 s, or was declared failed,
+      reports no owner for 5 s.
       """,
     exitCodes: [
       (ExitCode.success, "the agent is the owner"),
       (
         ExitCode.failure,
-        "no agent answers, it is not ready or cannot vouch for the owner, or no member offers the role"
+        "no agent responds, the agent is not ready or cannot confirm the owner, or no member offers "
+          + "the role"
       ),
       (ExitCode.nothing, "another member is the owner"),
-      (ExitCode.usage, "the command line cannot be understood"),
+      (ExitCode.usage, "invalid command line"),
     ],
     example: """
       grapevine owner --role db --least 3 backup && ./backup.sh

@@ -7,20 +7,21 @@ import GrapevineConsole
 package enum TagsCommand {
   package static let table = CommandLineTable(
     name: "tags",
-    summary: "Shows and changes the tags of an agent that runs on this machine. All members are notified.",
+    summary: "Shows and changes the local agent's tags. Changes spread to all members.",
     options: [.agent, .agentJSON],
     operands: [
       Operand(name: "VERB", help: "set, remove, or list, the default"),
       Operand(name: "TAG", help: "KEY=VALUE to set, KEY to remove", isRepeated: true),
     ],
     notes: """
-      An agent with --data keeps the changes for its next start. Where its --tag differs then, --tag applies.
+      With --data, the changes survive a restart, unless you restart the agent with different --tag
+      options.
       """,
     exitCodes: [
-      (ExitCode.success, "done; the tags of the agent were printed"),
-      (ExitCode.failure, "no agent answers, the tags are too large, or they could not be stored"),
+      (ExitCode.success, "success; the agent's tags were printed"),
+      (ExitCode.failure, "no agent responds, the tags are too large, or they could not be saved"),
       (ExitCode.nothing, "there is no such tag to remove; nothing changed"),
-      (ExitCode.usage, "the command line cannot be understood"),
+      (ExitCode.usage, "invalid command line"),
     ],
     example: """
       grapevine tags set role=db zone=eu
@@ -38,7 +39,7 @@ package enum TagsCommand {
       let text = Tags.text(tags.compactMapValues(\.text), separator: "\n")
       if let reason = line["notKept"]?.text {
         Standard.error(
-          "grapevine tags: they apply until the agent ends, and are not stored: \(Terminal.printable(reason))\n"
+          "grapevine tags: the tags could not be saved, and apply only until the agent exits: \(Terminal.printable(reason))\n"
         )
       }
       return (text.isEmpty ? nil : text + "\n", line["notKept"] == nil ? ExitCode.success : ExitCode.failure)
@@ -61,7 +62,7 @@ package enum TagsCommand {
       return ControlLine.line(["tag-\(verb)"] + tags)
     default:
       let meant = Suggestion.word(for: verb, among: ["list", "set", "remove"])
-      let way = meant.map { "did you mean \($0)?" } ?? "allowed are list, set, remove"
+      let way = meant.map { "did you mean \($0)?" } ?? "expected one of: list, set, remove"
       throw table.failure("unknown verb \(quoted(verb)); \(way)")
     }
   }

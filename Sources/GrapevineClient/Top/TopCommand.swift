@@ -9,23 +9,25 @@ import GrapevineTransport
 package enum TopCommand {
   package static let table = CommandLineTable(
     name: "top",
-    summary: "Shows an agent's cluster in the terminal: members, traffic, messages and what happens.",
+    summary: "Shows a live view of the cluster in the terminal: members, traffic, messages and events.",
     options: [
       .agent,
       Option(
         name: "--interval", placeholder: "TIME", value: .time(0.2...3_600, default: 1),
-        help: "Time between updates"),
+        help: "Refresh interval"),
     ],
     notes: """
-      Failed and suspected members come first. Arrow keys choose a member, and Enter shows all about it. ? lists the other
-      keys: they filter and sort. q or Ctrl-C ends it. While the agent is gone, it waits for it to start again.
+      Failed and suspected members are listed first. Select a member with the arrow keys, and press Enter
+      for its details. Press ? for the keys that filter and sort, and q or Ctrl-C to quit. If the agent
+      exits, top waits for it to restart.
 
-      Where standard output is no terminal, or TERM is dumb, it prints all members once. NO_COLOR switches colours off.
+      If standard output is not a terminal, or TERM is dumb, top prints all members once. NO_COLOR
+      disables colours.
       """,
     exitCodes: [
-      (ExitCode.success, "q or Ctrl-C was pressed, or everything was printed"),
-      (ExitCode.failure, "no agent, several agents, or no answer at the start"),
-      (ExitCode.usage, "the command line cannot be understood"),
+      (ExitCode.success, "q or Ctrl-C was pressed, or the list was printed"),
+      (ExitCode.failure, "at startup, no agent or several agents are running, or the agent did not respond"),
+      (ExitCode.usage, "invalid command line"),
     ],
     example: """
       grapevine top

@@ -17,7 +17,7 @@ struct TopDetails {
       return [TopLine("This member was forgotten.")]
     }
     let name = Terminal.printable(member.label)
-    var lines = [TopLine(name + (member.isSelf ? " (the agent that answers here)" : ""), .title), TopLine()]
+    var lines = [TopLine(name + (member.isSelf ? " (this agent)" : ""), .title), TopLine()]
     lines += rows(of: member).flatMap { name, value, style in Self.row(name, value, style, width: width) }
     let steps = steps(for: member)
     if !steps.isEmpty { lines.append(TopLine()) }
@@ -32,7 +32,7 @@ struct TopDetails {
   private func rows(of member: MemberRecord) -> [(name: String, value: String, style: TopStyle)] {
     let time =
       member.roundTrip.map(InfoText.roundTrip)
-      ?? (member.isSelf || member.status != "alive" ? "-" : "not measured: it is no neighbour")
+      ?? (member.isSelf || member.status != "alive" ? "-" : "not measured: not a neighbour")
     let tags = member.tags.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
     return [
       ("status", "\(member.status) for \(member.age(at: look.at))", TopStyle(status: member.status)),
@@ -58,21 +58,21 @@ struct TopDetails {
   private func steps(for member: MemberRecord) -> [(text: String, command: String?)] {
     switch member.status {
     case "failed": steps(forFailed: member)
-    case "suspect": [("It did not answer a probe. Others probe it too, and it has seconds to object.", nil)]
-    case "left": [("It said goodbye, or was forgotten.", nil)]
+    case "suspect": [("It missed a probe. Other members probe it too, and it has seconds to refute.", nil)]
+    case "left": [("It left gracefully, or was forgotten.", nil)]
     default: []
     }
   }
 
   private func steps(forFailed member: MemberRecord) -> [(text: String, command: String?)] {
     var steps: [(text: String, command: String?)] = [
-      ("It is gone without a goodbye: it has crashed, or the network to it is cut.", nil)
+      ("It is not responding: it has crashed, or is isolated by a network partition.", nil)
     ]
     if let story = story(of: member) { steps.append((story, nil)) }
     let option = Self.isPlain(agent) ? " --agent \(agent)" : ""
     steps.append(
       (
-        "Look at its machine and start its agent again. To remove it from the list for good:",
+        "Check its machine and restart its agent. To remove it from the list permanently:",
         "grapevine forget \(word(for: member))\(option)"
       ))
     return steps
@@ -117,19 +117,19 @@ extension TopNews {
 /// Explains the keys, and the words on the screen.
 enum TopHelp {
   private static let keys = [
-    ("↑ ↓  PgUp PgDn", "choose a member, or scroll; also k and j"),
-    ("Enter", "all about the chosen member, with the next step"),
+    ("↑ ↓  PgUp PgDn", "select a member, or scroll; also k and j"),
+    ("Enter", "show the selected member's details, and what to do"),
     ("Esc", "back; shows all members again"),
     ("/", "show only members with these words in name, address, status or tags"),
-    ("s", "sort: trouble first, by name, latest change, slowest first"),
+    ("s", "sort by: trouble first, name, latest change, slowest first"),
     ("r", "reverse the order"),
     ("q  Ctrl-C", "end"),
   ]
   private static let words = [
-    ("alive", "It answers"), ("suspect", "It did not answer a probe, and has seconds to object"),
-    ("failed", "It is gone without a goodbye"), ("left", "It said goodbye, or was forgotten"),
+    ("alive", "It is responding"), ("suspect", "It missed a probe, and has seconds to refute"),
+    ("failed", "It is not responding"), ("left", "It left gracefully, or was forgotten"),
     ("local health", "0 is best; up to 8 while this agent itself is slow"),
-    ("*", "the agent that answers here"),
+    ("*", "this agent"),
   ]
 
   static func lines(width: Int) -> [TopLine] {

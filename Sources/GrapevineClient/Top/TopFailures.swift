@@ -53,7 +53,7 @@ final class TopFailures {
     func start(_ account: Account) -> UInt64 { min(account.suspected ?? account.failed, account.failed) }
     guard let first = latest.min(by: { (start($0), $0.viewer) < (start($1), $1.viewer) }) else { return nil }
     let seconds = Fixed.text(Double(last - start(first)) / 1_000, decimals: 1)
-    return "\(name(first.viewer)) got no answer from it at \(WallClock.text(start(first))). "
-      + "\(seconds) s later, \(counted(latest.count, "member")) had declared it failed."
+    return "\(name(first.viewer)) got no response from it at \(WallClock.text(start(first))). \(seconds) "
+      + "s later, \(counted(latest.count, "member")) had declared it failed."
   }
 }

@@ -71,7 +71,7 @@ struct TopLook {
       if !line.parts.isEmpty { line.parts.append(.init(text: ", ")) }
       line.parts.append(.init(text: "\(count) \(status)", style: TopStyle(status: status)))
     }
-    for (key, words) in [("slow", "slow"), ("leftBehind", "left behind")] {
+    for (key, words) in [("slow", "slow"), ("leftBehind", "lagging")] {
       guard let names = InfoText.names(state[key]) else { continue }
       line.parts += [
         .init(text: ", "), .init(text: Terminal.printable("\(words): \(names)"), style: .warning),
@@ -79,7 +79,7 @@ struct TopLook {
     }
     if unknown > 0 {
       line.parts += [
-        .init(text: ", "), .init(text: "\(unknown) more failed as others report", style: .failed),
+        .init(text: ", "), .init(text: "\(unknown) more reported as failed by other members", style: .failed),
       ]
     }
     let own = "; \(counted(number("neighbours"), "neighbour")), \(counted(number("tuples"), "tuple"))"

@@ -37,7 +37,7 @@ final class TopRound {
         if let value = try? JSONReader.read(line) { answers[index].append(value) }
       }
       if let error = answers[index].last?["error"]?.text { throw ControlFailure(saidByAgent: error) }
-      guard isOpen || isWhole(index) else { throw ControlFailure("the agent has ended") }
+      guard isOpen || isWhole(index) else { throw ControlFailure("the agent has exited") }
     }
     guard answers.indices.allSatisfy(isWhole) else { return nil }
     return (answers[0].compactMap { MemberRecord($0) }, answers[1].last ?? .null, answers[2].last ?? .null)

@@ -168,15 +168,15 @@ extension TopScreen {
     guard !isTyping else {
       return TopLine([.init(text: "Filter: \(filter)"), .init(text: "▏", style: .title)])
     }
-    guard page == .members else { return TopLine("Esc goes back  q ends", .faint) }
+    guard page == .members else { return TopLine("Esc goes back  q quits", .faint) }
     let count = shown(look.members).count
     let place = count > rows ? "\(first + 1)-\(first + rows) of \(count)  " : ""
     guard filter.isEmpty else {
       let text = "\(place)Only \"\(filter)\": \(count) of \(look.members.count)  Esc shows all"
-      return TopLine([.init(text: text, style: .title), .init(text: "  ? help  q ends", style: .faint)])
+      return TopLine([.init(text: text, style: .title), .init(text: "  ? help  q quits", style: .faint)])
     }
     let order = order.text + (isReversed ? ", reversed" : "")
-    return TopLine("\(place)? help  q ends  / filter  s \(order)  Enter details", .faint)
+    return TopLine("\(place)? help  q quits  / filter  s \(order)  Enter details", .faint)
   }
 }
 

@@ -61,7 +61,7 @@ final class TopSource {
       try step()
       if let look { return look }
       guard MonotonicClock.now() < end else {
-        throw ControlFailure("the agent at \(path) does not answer: it may be stopped or overloaded")
+        throw ControlFailure("the agent at \(path) does not respond: it may be stopped or overloaded")
       }
       wait()
     }
@@ -93,7 +93,7 @@ final class TopSource {
       let isGone = access(path, F_OK) != 0 || UnixSocket.isDead(path)
       silence =
         silence
-        ?? (isGone ? "The agent ended at \(WallClock.text()). Waiting for it to start again." : "\(error)")
+        ?? (isGone ? "The agent exited at \(WallClock.text()). Waiting for it to restart." : "\(error)")
     }
   }
 
@@ -128,7 +128,7 @@ final class TopSource {
       (self.round, silence) = (nil, nil)
       if failuresDue <= now { requestFailures(withAccounts: false) }
     } else if round.begin + Self.patience < now {
-      silence = silence ?? "No answer since \(WallClock.text()): the agent may be stopped or overloaded."
+      silence = silence ?? "No response since \(WallClock.text()): the agent may be stopped or overloaded."
     }
   }
 

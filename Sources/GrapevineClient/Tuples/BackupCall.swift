@@ -151,7 +151,7 @@ struct BackupCall {
     guard lock >= 0 else { return }
     defer { close(lock) }
     guard flock(lock, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK else {
-      throw ControlFailure("the backup \(path) is the store of a node that runs: name another file")
+      throw ControlFailure("the backup \(path) is the store of a running node: name another file")
     }
   }
 

@@ -30,7 +30,7 @@ final class CheckedHold: Sendable {
   private init(_ check: HealthCheck) throws(ControlFailure) {
     var ends: [Int32] = [-1, -1]
     let error: Int32 = OpenDescriptor.pipe(&ends)
-    guard error == 0 else { throw ControlFailure("no pipe can be made", error: -error) }
+    guard error == 0 else { throw ControlFailure("cannot create a pipe", error: -error) }
     (self.check, alarm) = (check, ends)
   }
 
@@ -53,7 +53,7 @@ final class CheckedHold: Sendable {
 
   private static func start(_ name: String, _ body: @escaping @Sendable () -> Void) throws(ControlFailure) {
     let error: Int32 = startThread(name: name, stackBytes: 1 << 20, body)
-    guard error == 0 else { throw ControlFailure("no thread can be started", error: error) }
+    guard error == 0 else { throw ControlFailure("cannot start a thread", error: error) }
   }
 
   private static func sleep(until end: Instant) {

@@ -16,27 +16,30 @@ struct HealthCheck: Sendable, Equatable {
   static let options: [Option] = [
     Option(
       name: "--check", placeholder: "COMMAND", value: .text(default: ""),
-      help: "Hold the tuple while this shell command succeeds, instead of running a program",
+      help: "Hold the tuple while this health check (a shell command) succeeds, instead of running a program",
       defaultText: "none"),
     Option(
       name: "--interval", placeholder: "TIME", value: .time(0.01...86_400, default: 10),
-      help: "The time from the start of one check to the next"),
+      help: "Interval between the starts of two checks"),
     Option(
       name: "--timeout", placeholder: "TIME", value: .time(0.01...86_400, default: 1),
-      help: "A check that takes longer is killed, and has failed"),
+      help: "Kill a check after this time, and count it as failed"),
     Option(
       name: "--failures", placeholder: "N", value: .integer(1...1_000_000, default: 3),
-      help: "The failed checks in a row that remove the tuple"),
+      help: "Remove the tuple after this many consecutive failed checks"),
     Option(
       name: "--linger", placeholder: "TIME", value: .time(0...86_400, default: 0),
-      help: "At SIGTERM, remove the tuple, and exit after this time"),
+      help: "On SIGTERM, remove the tuple, then wait this long before exiting"),
   ]
 
   /// Returns nil for the form that runs a program.
   init?(_ arguments: Arguments, of table: CommandLineTable) throws(UsageError) {
     let given: String? = Self.options.map(\.name).first(where: arguments.has)
     if arguments.operands.count > 2 {
-      if let given { throw table.failure("found \(given) and COMMAND; a check runs beside its program") }
+      if let given {
+        throw table.failure(
+          "\(given) cannot be combined with COMMAND: with --check, start the program separately")
+      }
       return nil
     }
     guard arguments.has("--check") else {

@@ -25,7 +25,9 @@ enum HoldCall {
       try holder.acquire()
       let (process, end): (pid_t, Int32) = (getpid(), gv_open_own_process())
       let result: Int32 = gv_fork_detached()
-      guard result >= 0 else { throw ControlFailure("no process can hold the tuple", error: -result) }
+      guard result >= 0 else {
+        throw ControlFailure("cannot start the process that holds the tuple", error: -result)
+      }
       if result == 0 { keep(&holder, while: process, end: end) }
     } catch {
       TupleHolder.log("\(error)")

@@ -73,7 +73,7 @@ struct TuplesCall: Sendable, Equatable {
     isTrial = arguments.has("--dry-run")
     if arguments.has("--key") {
       guard arguments.operands.isEmpty else {
-        throw verb.table.failure("found PREFIX and --key; one is allowed")
+        throw verb.table.failure("PREFIX and --key cannot be combined")
       }
       scope = .key(try key(arguments.text("--key"), "--key"))
     }
@@ -146,7 +146,7 @@ extension TuplesCall {
   private func lifetime(_ arguments: Arguments) throws(UsageError) -> TupleLifetime {
     let given = ["--expires", "--renewed", "--ephemeral"].filter(arguments.has)
     guard given.count <= 1 else {
-      throw verb.table.failure("found \(given.joined(separator: " and ")); one is allowed")
+      throw verb.table.failure("\(given.joined(separator: " and ")) cannot be combined")
     }
     guard let name = given.first else { return .permanent }
     guard name != "--ephemeral" else { return .ephemeral }
@@ -160,7 +160,7 @@ extension TuplesCall {
   private func condition(_ arguments: Arguments) throws(UsageError) -> TupleCondition? {
     let isAbsent = arguments.has("--if-absent")
     guard arguments.has("--if-version") else { return isAbsent ? .ifAbsent : nil }
-    guard !isAbsent else { throw verb.table.failure("found --if-absent and --if-version; one is allowed") }
+    guard !isAbsent else { throw verb.table.failure("--if-absent and --if-version cannot be combined") }
     guard let version = TupleVersion(arguments.text("--if-version")) else {
       throw verb.table.failure(
         "--if-version is \(quoted(arguments.text("--if-version"))); it must be a version such as "
@@ -172,10 +172,10 @@ extension TuplesCall {
   private func source(_ arguments: Arguments) throws(UsageError) -> Source {
     let value = arguments.operands.dropFirst().first
     switch (value, arguments.has("--file")) {
-    case (_?, true): throw verb.table.failure("found VALUE and --file; one is allowed")
+    case (_?, true): throw verb.table.failure("VALUE and --file cannot be combined")
     case (nil, true): return .file(arguments.text("--file"))
     case (nil, false):
-      throw verb.table.failure("VALUE is missing; it is text, --file FILE, or - for standard input")
+      throw verb.table.failure("VALUE is missing: pass text, --file FILE, or - for standard input")
     case ("-"?, false): return .standardInput
     case (let text?, false): return .bytes(RawText.bytes(of: text))
     }

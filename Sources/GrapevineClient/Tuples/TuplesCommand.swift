@@ -33,7 +33,7 @@ package enum TuplesCommand {
         let verbs = TuplesVerb.allCases.map(\.rawValue)
         // Other stores call it `set`.
         let meant = name == "set" ? "put" : Suggestion.word(for: name, among: verbs)
-        let way = meant.map { "did you mean \($0)?" } ?? "allowed are \(TuplesVerb.names)"
+        let way = meant.map { "did you mean \($0)?" } ?? "expected one of: \(TuplesVerb.names)"
         throw UsageError(command: "tuples", message: "unknown verb \(quoted(name)); \(way)")
       }
       guard let arguments = try verb.table.parse(Array(list.dropFirst())) else {
@@ -41,7 +41,7 @@ package enum TuplesCommand {
       }
       return run(try TuplesCall(verb, arguments))
     case nil:
-      throw UsageError(command: "tuples", message: "a verb is missing; allowed are \(TuplesVerb.names)")
+      throw UsageError(command: "tuples", message: "a verb is missing; expected one of: \(TuplesVerb.names)")
     }
   }
 
@@ -55,8 +55,8 @@ package enum TuplesCommand {
   }
 
   private static let introduction = """
-    Reads and writes tuples, the key/value map that all agents of a cluster share, through an agent that runs
-    on this machine.
+    Reads and writes tuples through the local agent. A tuple is a key-value pair in the map that is
+    replicated to all members.
 
     Usage: grapevine tuples VERB [OPTION]...
 
@@ -64,8 +64,9 @@ package enum TuplesCommand {
   private static let notes = """
     'grapevine tuples VERB --help' explains a verb.
 
-    Every agent has the whole map and answers from its own copy, so what one has written another one may not know
-    for a moment. Of two writes of one key, the one with the greater version counts everywhere in the end.
+    Every agent stores the whole map and reads from its own copy. The map is eventually consistent: a
+    write takes a moment to reach other agents. If two writes to a key conflict, the higher version wins
+    everywhere.
 
     """
   private static let example = """
@@ -82,11 +83,11 @@ package enum TuplesCommand {
     (Code.done, "done"),
     (
       Code.failed,
-      "failed: no agent answers, it refused, or it could not write to its disk; see standard error"
+      "no agent responds, the agent rejected the request, or it could not write to disk; see standard error"
     ),
     (Code.noSuchTuple, "there is no such tuple (get, remove)"),
-    (Code.conditionNotMet, "the condition does not hold (--if-absent, --if-version); nothing was written"),
-    (Code.usage, "the command line cannot be understood"),
+    (Code.conditionNotMet, "the condition was not met (--if-absent, --if-version); nothing was written"),
+    (Code.usage, "invalid command line"),
   ]
 
   private static func run(_ call: TuplesCall) -> Int32 {

@@ -32,7 +32,7 @@ struct TuplesOutput {
     do {
       value = try JSONReader.read(line[...])
     } catch {
-      throw ControlFailure("the process at the socket is not an agent: its answer is \(error)")
+      throw ControlFailure("the process at the socket is not an agent: its response is \(error)")
     }
     switch TupleLine(value) {
     case .error(let reason): throw ControlFailure(saidByAgent: reason)
@@ -58,7 +58,7 @@ struct TuplesOutput {
       Readiness.warning(for: value, of: "tuples " + call.verb.rawValue).map(complain)
       if value["held"]?.truth == true {
         complain(
-          "grapevine tuples \(call.verb.rawValue): the key was held, and no longer follows its holder: start the holder again to undo that\n"
+          "grapevine tuples \(call.verb.rawValue): this ended a hold on the key: restart the holder to restore it\n"
         )
       }
       return take(end, line)
@@ -95,9 +95,9 @@ struct TuplesOutput {
   private func take(_ restored: TuplesRestored, _ line: [UInt8]) -> Int32 {
     var text = "\(counted(restored.written, "tuple")) "
     text += call.isTrial ? "would be written" : restored.written == 1 ? "was written" : "were written"
-    text += ", \(restored.unchanged) as in the backup"
+    text += ", \(restored.unchanged) unchanged"
     if restored.leftOut > 0 {
-      text += ", \(restored.leftOut) left out: their time is over, or they ended with their agent"
+      text += ", \(restored.leftOut) skipped as expired or ephemeral"
     }
     _ = print(line, orText: text)
     guard restored.damaged > 0 || restored.damage != nil else { return Code.done }

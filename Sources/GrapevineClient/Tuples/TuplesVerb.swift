@@ -10,15 +10,15 @@ package enum TuplesVerb: String, CaseIterable, Sendable {
 
   package var meaning: String {
     switch self {
-    case .get: "Write the value of a key to standard output"
-    case .put: "Write a value to a key"
-    case .hold: "Hold a tuple while a command runs, or a check succeeds"
-    case .remove: "Remove the tuple of a key"
-    case .list: "Show keys and values"
-    case .watch: "Show keys and values, then their changes"
+    case .get: "Print the value of a key"
+    case .put: "Set the value of a key"
+    case .hold: "Hold a tuple while a command runs, or a health check passes"
+    case .remove: "Remove a key"
+    case .list: "List keys and values"
+    case .watch: "List keys and values, then print changes"
     case .count: "Count tuples"
-    case .backup: "Write all tuples into a file"
-    case .restore: "Write the tuples of a backup back"
+    case .backup: "Save all tuples to a file"
+    case .restore: "Restore tuples from a backup"
     }
   }
 
@@ -38,15 +38,16 @@ package enum TuplesVerb: String, CaseIterable, Sendable {
 
   private static let hex = Option(
     name: "--hex", value: .flag,
-    help: "Keys are read, and in text shown, as hexadecimal digits: they may be any bytes")
+    help: "Read and print keys in hexadecimal, so that they can contain any bytes")
   private static let ifVersion = Option(
     name: "--if-version", placeholder: "VERSION", value: .text(default: ""),
-    help: "Only if that is the tuple's present version, as far as the agent knows", defaultText: "none")
+    help: "Proceed only if the tuple has this version at the local agent", defaultText: "none")
   private static let noWait = Option(
     name: "--no-wait", value: .flag,
-    help: "Do not wait until it is on the agent's disk; an agent without --data has none to wait for")
+    help: "Do not wait for the write to reach the agent's disk. Has no effect if the agent runs without "
+      + "--data")
   private static let prefix = Operand(
-    name: "PREFIX", help: "The prefix of the keys; all keys without it", takesBytes: true)
+    name: "PREFIX", help: "Include only keys with this prefix. Without it, all keys", takesBytes: true)
   private static let key = Operand(
     name: "KEY", help: "The key, at most 255 bytes", isRequired: true, takesBytes: true)
 
@@ -59,27 +60,30 @@ package enum TuplesVerb: String, CaseIterable, Sendable {
   }
 
   private static let conditionNote = """
-    A condition is checked against what this agent knows at that moment. Another agent may write the same key at
-    the same time: both succeed then, and the greater version counts. A condition saves useless writes; it is no lock.
+    A condition is checked against the local agent's copy only, so it is not a lock. If another agent
+    writes the same key concurrently, both writes succeed and the higher version wins. Use conditions to
+    avoid unnecessary writes.
     """
   private static let textNote = """
-    Text has the key, a tab and the value in each line, with control characters shown as \\xNN. A value that is not
-    UTF-8 or longer than 256 bytes is shown in part or by its length; get and --json have all of it.
+    Each line of text output contains a key, a tab and the value, with control characters shown as
+    \\xNN. A value that is not UTF-8, or is longer than 256 bytes, is truncated or shown as its length.
+    Use get or --json for the whole value.
     """
 
   private static let getTable = CommandLineTable(
     name: "tuples get",
     summary:
-      "Writes the value of a key, as the agent knows it, to standard output: its bytes and nothing else.",
+      "Prints the value of a key from the local agent's copy, as raw bytes.",
     options: [
       .agent, Readiness.option, hex,
       Option(
         name: "--json", value: .flag,
         help:
-          "Print one JSON object instead, with the version and the rest; \"valueBase64\" where it is not UTF-8"
+          "Print a JSON object with the version and other metadata. A value that is not UTF-8 is in "
+          + "\"valueBase64\""
       ),
     ],
-    operands: [key], notes: "On a terminal, a line break is added where the value ends without one.",
+    operands: [key], notes: "On a terminal, a newline is added if the value does not end with one.",
     exitCodes: codes(TuplesCommand.Code.noSuchTuple),
     example: """
       grapevine tuples get flags/sale
@@ -88,35 +92,36 @@ package enum TuplesVerb: String, CaseIterable, Sendable {
 
   private static let putTable = CommandLineTable(
     name: "tuples put",
-    summary: "Writes a value to a key and prints the version, when the agent has it on its disk.",
+    summary: "Sets the value of a key, and prints the new version once the write is on the agent's disk.",
     options: [
       .agent, Readiness.option, hex,
       Option(
         name: "--file", placeholder: "FILE", value: .text(default: ""),
-        help: "A file whose bytes are the value",
+        help: "Read the value from this file",
         defaultText: "none", takesBytes: true),
       Option(
         name: "--expires", placeholder: "TIME", value: .text(default: ""),
         help:
-          "The tuple vanishes when that time is over, unless it is written again: 500ms, 30s, 5m, 12h or 7d",
-        defaultText: "it stays"),
+          "Set a TTL, such as 500ms, 30s, 5m, 12h or 7d. The tuple expires unless it is written again",
+        defaultText: "no TTL"),
       Option(
         name: "--renewed", placeholder: "TIME", value: .text(default: ""),
-        help: "As --expires, and the agent writes it again in time, for as long as it runs",
-        defaultText: "it stays"),
+        help: "Set a TTL that the agent renews for as long as it runs",
+        defaultText: "no TTL"),
       Option(
         name: "--ephemeral", value: .flag,
-        help: "The tuple vanishes when this agent leaves, fails or is started again"),
-      Option(name: "--if-absent", value: .flag, help: "Only if the agent knows no such tuple"),
+        help: "Remove the tuple when this agent leaves, fails or restarts"),
+      Option(
+        name: "--if-absent", value: .flag, help: "Write only if the key does not exist at the local agent"),
       ifVersion, noWait, .agentJSON,
     ],
     operands: [
       key,
-      Operand(name: "VALUE", help: "The value as text; - for the bytes of standard input", takesBytes: true),
+      Operand(name: "VALUE", help: "The value, or - to read it from standard input", takesBytes: true),
     ],
     notes: """
-      A value has at most as many bytes as the cluster's agents allow, 64 KiB unless --value-limit changes that.
-      -- stands before a key or value that begins with a dash.
+      Values are limited to 64 KiB, unless the agents set another --value-limit. Put -- before a key or
+      value that begins with a dash.
 
       \(conditionNote)
       """,
@@ -130,34 +135,39 @@ package enum TuplesVerb: String, CaseIterable, Sendable {
 
   private static let holdTable: CommandLineTable = CommandLineTable(
     name: "tuples hold",
-    summary: "Holds a tuple while a command runs, or while a health check succeeds.",
+    summary:
+      "Holds a tuple while a command runs, or while a health check passes. Use it to register a service.",
     options: [.agent, Readiness.option, hex] + HealthCheck.options,
     operands: [
       key,
       Operand(
-        name: "VALUE", help: "The value as text; - for the bytes of standard input", isRequired: true,
+        name: "VALUE", help: "The value, or - to read it from standard input", isRequired: true,
         takesBytes: true),
       Operand(
         name: "COMMAND", help: "The program and its arguments, after --", isRepeated: true, takesBytes: true),
     ],
     notes: """
-      The command replaces this process, so it gets all signals, and the exit code is the command's. It must stay in the
-      foreground. A second process holds the tuple until the command ends, even when that is killed. As in a shell, the exit
-      code is 127 when the command was not found, and 126 when it cannot be run.
+      COMMAND replaces this process, so it receives all signals and determines the exit code. It must stay
+      in the foreground. A helper process holds the tuple until the command exits or is killed. As in a
+      shell, the exit code is 127 if the command is not found, and 126 if it cannot be executed.
 
-      With --check, this process runs beside the program, and waits for an absent agent. One success writes the tuple.
-      Standard error gets each change, with the check's output.
+      With --check, this process runs next to your service, and waits for the agent if none is running.
+      The first successful check writes the tuple. Each change of state is logged to standard error with
+      the check's output.
 
-      The tuple returns after a restart of the agent, unless another writer has removed or replaced it. A COMMAND then
-      runs on, and --check exits. Give each instance a key of its own.
+      The tuple is written again after the agent restarts, unless another writer has removed or replaced
+      it. In that case a COMMAND keeps running, and --check exits. Use a separate key for each instance.
       """,
     exitCodes: [
-      (TuplesCommand.Code.done, "with --check: it was stopped, or another writer has ended the tuple"),
+      (
+        TuplesCommand.Code.done,
+        "with --check: stopped by a signal, or another writer removed or replaced the tuple"
+      ),
       (
         TuplesCommand.Code.failed,
-        "the agent refused, or without --check none answers; the command was not run"
+        "the agent rejected the write, or (without --check) no agent responds; the command was not run"
       ),
-      (TuplesCommand.Code.usage, "the command line cannot be understood"),
+      (TuplesCommand.Code.usage, "invalid command line"),
     ],
     example: """
       grapevine tuples hold service/web/$HOSTNAME 10.0.0.4:8000 -- python3 -m http.server 8000
@@ -166,14 +176,14 @@ package enum TuplesVerb: String, CaseIterable, Sendable {
 
   private static let removeTable = CommandLineTable(
     name: "tuples remove",
-    summary: "Removes the tuple of a key in the whole cluster and prints the removal's version.",
+    summary: "Removes a key from the whole cluster, and prints the version of the removal.",
     options: [.agent, Readiness.option, hex, ifVersion, noWait, .agentJSON], operands: [key],
     notes: conditionNote,
     exitCodes: codes(TuplesCommand.Code.noSuchTuple, TuplesCommand.Code.conditionNotMet),
     example: "grapevine tuples remove flags/sale")
 
   private static let listTable = CommandLineTable(
-    name: "tuples list", summary: "Shows the tuples that the agent knows, in order of their keys.",
+    name: "tuples list", summary: "Lists the tuples in the local agent's copy, sorted by key.",
     options: [
       .agent, Readiness.option, hex, Option(name: "--keys", value: .flag, help: "Show keys without values"),
       .agentJSON,
@@ -182,9 +192,11 @@ package enum TuplesVerb: String, CaseIterable, Sendable {
     notes: textNote + """
 
 
-      A long list has each tuple as it was when its line was written; a backup has those of one moment.
+      A long list is not a snapshot: each line shows the tuple's value when that line is printed.
+      For a snapshot, use backup.
 
-      JSON: a line {"key": ..., "value": ..., "version": ..., ...} for each tuple, then {"end": true, "count": ...}.
+      JSON: a line {"key": ..., "value": ..., "version": ..., ...} for each tuple, then {"end": true,
+      "count": ...}.
       """,
     exitCodes: codes(),
     example: """
@@ -194,24 +206,25 @@ package enum TuplesVerb: String, CaseIterable, Sendable {
 
   private static let watchTable = CommandLineTable(
     name: "tuples watch",
-    summary: "Shows the tuples that the agent knows, then a mark, then their changes until Ctrl-C.",
+    summary: "Lists the current tuples and a separator line, then prints changes until Ctrl-C.",
     options: [
       .agent, Readiness.option, hex,
       Option(
-        name: "--key", placeholder: "KEY", value: .text(default: ""), help: "Watch this key alone",
-        defaultText: "all that begin with PREFIX", takesBytes: true),
+        name: "--key", placeholder: "KEY", value: .text(default: ""), help: "Watch only this key",
+        defaultText: "all keys that begin with PREFIX", takesBytes: true),
       Option(
-        name: "--renewals", value: .flag, help: "Also when a tuple was written again with the same value"),
+        name: "--renewals", value: .flag, help: "Also report writes that do not change the value"),
       .agentJSON,
     ],
     operands: [prefix],
     notes: textNote + """
 
 
-      Changes are published, renewed, removed, expired and departed (its writer is no longer a member). While the
-      output is not read, the watch waits, and keeps only the latest change of each key.
+      A change is published, renewed, removed, expired or departed (the writer is no longer a member). If
+      you read the output too slowly, the watch skips to the latest change of each key.
 
-      JSON: as of list, then a line {"event": "tuple", "change": ..., "key": ..., ...} for each change.
+      JSON: the same lines as list, then {"event": "tuple", "change": ..., "key": ..., ...} for each
+      change.
       """,
     exitCodes: codes().map {
       $0.code == TuplesCommand.Code.done
@@ -223,7 +236,7 @@ package enum TuplesVerb: String, CaseIterable, Sendable {
       """)
 
   private static let countTable = CommandLineTable(
-    name: "tuples count", summary: "Prints how many tuples the agent knows.",
+    name: "tuples count", summary: "Prints the number of tuples in the local agent's copy.",
     options: [
       .agent, Readiness.option,
       Option(
@@ -233,20 +246,21 @@ package enum TuplesVerb: String, CaseIterable, Sendable {
 
   private static let backupTable = CommandLineTable(
     name: "tuples backup",
-    summary: "Writes all tuples that the agent knows into a file, as they are at one moment, while it runs.",
+    summary: "Saves a consistent snapshot of a running agent's tuples to a file.",
     options: [
       .agent, Readiness.option, Option(name: "--force", value: .flag, help: "Replace FILE if it exists"),
       .agentJSON,
     ],
     operands: [
       Operand(
-        name: "FILE", help: "The new file; - for standard output", isRequired: true)
+        name: "FILE", help: "The file to create, or - for standard output", isRequired: true)
     ],
     notes: """
-      The file appears when it is whole and on the disk, for its owner only (mode 0600). An agent without --data
-      can be backed up, too. Do not copy the data directory of a running agent instead: such a copy may be damaged.
+      The file appears only once it is complete and on disk, with mode 0600. You can also back up an agent
+      that runs without --data. Do not copy the data directory of a running agent instead, because the
+      copy may be corrupt.
 
-      'grapevine tuples restore --help' explains how to use the file.
+      'grapevine tuples restore --help' explains how to restore the file.
       """,
     exitCodes: codes(),
     example: """
@@ -256,24 +270,26 @@ package enum TuplesVerb: String, CaseIterable, Sendable {
 
   private static let restoreTable = CommandLineTable(
     name: "tuples restore",
-    summary: "Writes the tuples of a backup over those of the running cluster, at all of its agents.",
+    summary: "Restores a backup into the running cluster, overwriting the same keys on all members.",
     options: [
       .agent, Readiness.option,
-      Option(name: "--dry-run", value: .flag, help: "Only count what would be written"), .agentJSON,
+      Option(
+        name: "--dry-run", value: .flag, help: "Count the tuples that would be written, without writing them"),
+      .agentJSON,
     ],
     operands: [
       Operand(
         name: "FILE",
-        help: "A file from 'grapevine tuples backup'; - for standard input",
+        help: "A file from 'grapevine tuples backup', or - for standard input",
         isRequired: true)
     ],
     notes: """
-      Removed and changed tuples are as in the backup again. Tuples with other keys stay. Left out are tuples whose time
-      is over, and those that were bound to an agent (--ephemeral). Damaged tuples are named and left out. A backup for
-      which the map has no room is refused before anything is written.
+      Tuples that were changed or removed since the backup return to their saved values. Other keys are
+      not affected. Expired and ephemeral tuples are skipped, and damaged tuples are reported and skipped.
+      If the backup does not fit in the map, nothing is written.
 
-      When the whole cluster is gone, start a new one from the backup: put the file into an empty directory as
-      tuples.sqlite, and start the first agent with --data and that directory.
+      If the whole cluster is lost, bootstrap a new one from the backup: copy the file into an empty
+      directory as tuples.sqlite, and start the first agent with that directory as --data.
       """,
     exitCodes: codes().map {
       $0.code == TuplesCommand.Code.failed

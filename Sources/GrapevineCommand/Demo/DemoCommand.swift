@@ -12,64 +12,67 @@ enum DemoCommand {
   static let table = CommandLineTable(
     name: "demo",
     summary: """
-      Starts a cluster of agents, each a process of its own on 127.0.0.1, broadcasts messages
-      and reports what arrived when.
+      Starts a local cluster, with each agent in its own process on 127.0.0.1. Broadcasts messages, and
+      reports their delivery and latency.
       """,
     options: [
       Option(
         name: "--nodes", placeholder: "N", value: .integer(2...512, default: 8), help: "Agents, 2 to 512"),
       Option(
         name: "--messages", placeholder: "N", value: .integer(1...1_000_000, default: 100),
-        help: "Messages to broadcast"),
+        help: "Number of messages to broadcast"),
       Option(
         name: "--rate", placeholder: "N", value: .real(0.01...1_000_000, default: 100),
         help: "Messages per second"),
       Option(
         name: "--size", placeholder: "BYTES", value: .integer(8...Configuration().payloadLimit, default: 64),
-        help: "Bytes of a message, 8 to \(Configuration().payloadLimit)"),
+        help: "Message size in bytes, 8 to \(Configuration().payloadLimit)"),
       Option(
         name: "--loss", placeholder: "P", value: .real(0...0.95, default: 0),
-        help: "The share of arriving datagrams that every agent drops, 0 to 0.95"),
+        help: "Simulated packet loss: the fraction of incoming datagrams that each agent drops, 0 to 0.95"),
       Option(
         name: "--senders", placeholder: "WHO", value: .choice(["one", "all"], default: "one"),
-        help: "The senders: one agent, or all in turn"),
+        help: "Which agents publish: one, or all in turn"),
       Option(
         name: "--kill", value: .flag,
-        help: "Kill one agent that is no sender when half of the messages are sent; only the others count"),
-      Option(name: "--sealed", value: .flag, help: "Seal all that is sent, with a key drawn for this demo"),
+        help: "Kill one agent that does not publish, after half of the messages. The report counts only the "
+          + "survivors"),
+      Option(name: "--sealed", value: .flag, help: "Encrypt all traffic with a temporary key"),
       Option(
         name: "--transport", placeholder: "KIND",
         value: .choice(["udp", "tcp", "auto", "unix"], default: "udp"),
         help:
-          "What carries datagrams: udp, tcp, auto, or unix: Unix sockets in a directory made for this demo"),
+          "The transport: udp, tcp, auto, or unix for Unix sockets in a temporary directory"),
       Option(
         name: "--timeout", placeholder: "TIME", value: .time(0.1...86_400, default: 60),
         help:
-          "Time to wait for all agents to be connected, and again for the last delivery after the last message"
+          "Timeout for all agents to connect, and again for delivery after the last message is sent"
       ),
       Option(
         name: "--http", placeholder: "[HOST:PORT]", value: .text(default: ""),
         help:
-          "A playground instead: a web page there, or alone at \(WebCommand.address), on which agents can be killed, paused, cut "
-          + "off and started, until Ctrl-C. Only --nodes, up to \(playgroundLimit), --rate and --loss count besides",
+          "Run an interactive playground until Ctrl-C: a web page on which you kill, pause, isolate and "
+          + "start agents. Without a value, it listens at \(WebCommand.address). The only other options "
+          + "that apply are --nodes, up to \(playgroundLimit), --rate and --loss",
         defaultText: "none", alone: WebCommand.address),
       Option(name: "--json", value: .flag, help: "Print one JSON object instead of the table"),
     ],
     notes: """
-      A message counts as delivered at its origin too, once the origin has accepted it: messages x agents deliveries
-      are expected, or messages x survivors with --kill. Times run from the moment that the origin took the message
-      to its delivery at the first half, 99 % and all of the agents. Datagrams and bytes are those of the agents'
-      whole lives, with joining and leaving, without headers of UDP and IP. A duplicate is a message that one agent
-      delivered twice; copies are what the network brought, wanted or not.
+      The publisher's own delivery counts too, so the demo expects messages x agents deliveries, or
+      messages x survivors with --kill. Latency is measured from the moment that the publisher accepts a
+      message until 50 %, 99 % and all of the agents have delivered it. Datagram and byte counts cover
+      each agent's whole lifetime, including joining and leaving, without UDP and IP headers. A duplicate
+      is a message that one agent delivered twice. Copies include the redundant transmissions that an
+      agent received and discarded.
 
-      All agents have ended when the demo ends, also after Ctrl-C.
+      The demo stops all of its agents when it exits, also after Ctrl-C.
       """,
     exitCodes: [
-      (ExitCode.success, "everything arrived, nothing twice"),
-      (ExitCode.failure, "an agent could not be started, did not connect, or ended early"),
-      (ExitCode.broken, "something did not arrive in time, or arrived twice or damaged"),
-      (ExitCode.usage, "the command line cannot be understood"),
-      (ExitCode.interrupted, "SIGINT came (143: SIGTERM)"),
+      (ExitCode.success, "every message was delivered exactly once"),
+      (ExitCode.failure, "an agent failed to start, did not connect, or exited early"),
+      (ExitCode.broken, "a message was late, duplicated or corrupted"),
+      (ExitCode.usage, "invalid command line"),
+      (ExitCode.interrupted, "interrupted by SIGINT (143 for SIGTERM)"),
     ],
     example: """
       grapevine demo --nodes 8 --messages 100
@@ -193,7 +196,7 @@ enum DemoFailure: Error {
         + "allow more with --timeout, or start fewer with --nodes"
     case .keys(let error): "\(error)"
     case .page(let error): "\(error)"
-    case .agentEnded(let index, let status): "agent \(index) ended early: \(status)"
+    case .agentEnded(let index, let status): "agent \(index) exited early: \(status)"
     case .agentOutput(let index, let reason): "agent \(index) printed invalid output: \(reason)"
     case .system(let failure): failure.description
     case .descriptors(let needed, let limit):

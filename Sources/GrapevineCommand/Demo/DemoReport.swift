@@ -121,7 +121,7 @@ struct DemoReport {
     if missing > 0 { faults.append("\(missing) of \(ledger.expected) deliveries are missing") }
     if ledger.duplicates > 0 { faults.append("\(ledger.duplicates) were made twice") }
     if ledger.damaged > 0 { faults.append("\(ledger.damaged) were damaged") }
-    return "Not as promised: \(faults.joined(separator: ", ")).\n"
+    return "Delivery guarantee violated: \(faults.joined(separator: ", ")).\n"
   }
 
   /// One JSON object.

@@ -27,7 +27,7 @@ struct Command: Sendable {
     let names = all.map(\.name)
     let way =
       (others[name] ?? Suggestion.word(for: name, among: names)).map { "did you mean \($0)?" }
-      ?? "allowed are \(names.dropLast().joined(separator: ", ")) and \(names.last ?? "")"
+      ?? "the commands are \(names.dropLast().joined(separator: ", ")) and \(names.last ?? "")"
     throw UsageError(command: nil, message: "unknown command \(quoted(name)); \(way)")
   }
 
@@ -39,55 +39,57 @@ struct Command: Sendable {
 
   static let all = [
     Command(
-      "agent", "Run one member of a cluster: broadcast the lines of standard input, print deliveries",
+      "agent", "Run a cluster member: broadcast lines from standard input, and print received messages",
       [AgentCommand.table], AgentCommand.main),
-    Command("members", "Ask an agent who is in its cluster", [MembersCommand.table], MembersCommand.main),
+    Command("members", "List the members of the cluster", [MembersCommand.table], MembersCommand.main),
     Command(
-      "rtt", "Ask an agent how far two members are from each other", [RoundTripCommand.table],
+      "rtt", "Estimate the round-trip time between two members", [RoundTripCommand.table],
       RoundTripCommand.main),
-    Command("info", "Ask an agent who it is, and what it has counted", [InfoCommand.table], InfoCommand.main),
-    Command("join", "Make an agent join another member", [JoinCommand.table], JoinCommand.main),
-    Command("leave", "Make an agent leave its cluster and exit", [LeaveCommand.table], LeaveCommand.main),
+    Command("info", "Show an agent's state, neighbours and counters", [InfoCommand.table], InfoCommand.main),
     Command(
-      "forget", "Remove members that are gone for good from all member lists", [ForgetCommand.table],
+      "join", "Tell a running agent to join another member's cluster", [JoinCommand.table], JoinCommand.main),
+    Command("leave", "Shut down an agent gracefully", [LeaveCommand.table], LeaveCommand.main),
+    Command(
+      "forget", "Remove failed or departed members from all member lists", [ForgetCommand.table],
       ForgetCommand.main),
-    Command("owner", "Ask an agent which member owns a key", [OwnerCommand.table], OwnerCommand.main),
+    Command("owner", "Show which member owns a key", [OwnerCommand.table], OwnerCommand.main),
     Command("tags", "Show and change an agent's tags", [TagsCommand.table], TagsCommand.main),
     Command(
-      "health", "Report with the exit code whether an agent is ready", [HealthCommand.table],
+      "health", "Check whether an agent is ready, for health checks", [HealthCommand.table],
       HealthCommand.main),
     Command(
-      "tuples", "Read and write the key/value map that the agents of a cluster share",
+      "tuples", "Read and write the replicated key-value map",
       TuplesVerb.allCases.map(\.table), TuplesCommand.main),
     Command(
-      "send", "Send a message to one member or to all, through an agent", [SendCommand.table],
+      "send", "Send a message to all members, or to one", [SendCommand.table],
       SendCommand.main),
     Command(
-      "ask", "Ask other members through an agent, and print their answers", [AskCommand.table],
+      "ask", "Send a request to other members, and print their replies", [AskCommand.table],
       AskCommand.main),
     Command(
-      "listen", "Print the messages that an agent delivers, or run a command for each", [ListenCommand.table],
+      "listen", "Subscribe to messages: print them, or run a command for each", [ListenCommand.table],
       ListenCommand.main),
     Command(
-      "keygen", "Generate a key with which the agents of a cluster seal what they send",
+      "keygen", "Generate an encryption key, or a member's identity",
       [KeygenCommand.table],
       KeygenCommand.main),
-    Command("keys", "Show and change the keys of agents", [KeysCommand.table], KeysCommand.main),
+    Command("keys", "List and rotate encryption keys", [KeysCommand.table], KeysCommand.main),
     Command(
-      "bridge", "Carry messages between clusters of different systems", [BridgeCommand.table],
+      "bridge", "Forward messages between clusters of different gossip systems", [BridgeCommand.table],
       BridgeCommand.main),
     Command(
-      "zgossip", "Run a node of zgossip: share tuples with CZMQ's nodes over ZeroMQ", [], ZGossipCommand.main),
-    Command("top", "Show an agent's cluster in the terminal", [TopCommand.table], TopCommand.main),
+      "zgossip", "Run a zgossip node, which shares tuples with CZMQ nodes over ZeroMQ", [],
+      ZGossipCommand.main),
+    Command("top", "Show a live view of the cluster in the terminal", [TopCommand.table], TopCommand.main),
     Command(
-      "web", "Show an agent's cluster on a web page, and metrics to monitoring", [.web], WebCommand.main),
+      "web", "Serve a web page of the cluster, and Prometheus metrics", [.web], WebCommand.main),
     Command(
-      "demo", "Start a cluster of agents on this machine, broadcast, and report what arrived when",
+      "demo", "Start a local cluster, broadcast messages, and report delivery and latency",
       [DemoCommand.table], DemoCommand.main),
     Command(
-      "simulate", "Run a cluster in virtual time on a network that loses, splits and crashes", [],
+      "simulate", "Simulate a cluster in virtual time, with packet loss, partitions and crashes", [],
       SimulateCommand.main),
-    Command("bench", "Measure Grapevine on this machine", [], BenchCommand.main),
-    Command("help", "Print this help, or that of a command", [HelpCommand.table], HelpCommand.main),
+    Command("bench", "Benchmark Grapevine on this machine", [], BenchCommand.main),
+    Command("help", "Print this help, or the help of a command", [HelpCommand.table], HelpCommand.main),
   ]
 }

@@ -6,14 +6,16 @@ import GrapevineConsole
 enum HelpCommand {
   static let table = CommandLineTable(
     name: "help",
-    summary: "Prints what commands there are, or the help of one.",
+    summary: "Lists the commands, or prints the help of one command.",
     options: [
-      Option(name: "--commands", value: .flag, help: "Print the names of all commands, one a line"),
-      Option(name: "--man", value: .flag, help: "Print a manual page, for man(1), of the command or of all"),
+      Option(name: "--commands", value: .flag, help: "Print the names of all commands, one per line"),
+      Option(
+        name: "--man", value: .flag,
+        help: "Print the command's manual page for man(1), or the overview page without a COMMAND"),
       Option(
         name: "--completions", placeholder: "SHELL",
         value: .choice(Completions.allCases.map(\.rawValue), default: "bash"),
-        help: "Print what the shell needs to complete commands and options: bash, zsh or fish",
+        help: "Print a shell completion script for bash, zsh or fish",
         defaultText: "none"),
     ],
     operands: [
@@ -55,13 +57,13 @@ enum HelpCommand {
     (ExitCode.success, "success"),
     (
       ExitCode.failure,
-      "failure, such as a port in use, no agent that answers, or output that cannot be written"
+      "failure: for example, a port is in use, no agent responds, or the output cannot be written"
     ),
-    (ExitCode.broken, "partial success: some messages did not arrive, or some members did not answer"),
+    (ExitCode.broken, "partial success: some messages were not delivered, or some members did not reply"),
     (ExitCode.nothing, "the requested item, such as a tuple or a member, does not exist"),
-    (ExitCode.condition, "a condition does not hold, and nothing was written"),
-    (ExitCode.usage, "the command line cannot be understood"),
-    (ExitCode.interrupted, "ended at once by a second signal"),
+    (ExitCode.condition, "the condition of a write was not met, and nothing was written"),
+    (ExitCode.usage, "invalid command line"),
+    (ExitCode.interrupted, "interrupted by a second signal"),
   ]
 
   /// Returns the list of all commands.
@@ -73,7 +75,7 @@ enum HelpCommand {
   }
 
   private static let introduction = """
-    grapevine: reliable gossip between processes
+    grapevine: cluster membership, pub/sub and a replicated key-value map
 
     Usage: grapevine COMMAND [OPTION]...
 
@@ -86,8 +88,8 @@ enum HelpCommand {
       --help     Print this help; 'grapevine help COMMAND' explains a command
       --version  Print the version
 
-    Commands that ask an agent find the one of this user. Where several run, choose one with --agent or with the variable
-    GRAPEVINE_AGENT.
+    Most commands connect to an agent that runs on this machine as your user. If several are running,
+    select one with --agent or the environment variable GRAPEVINE_AGENT.
 
     Exit codes:
 

@@ -19,7 +19,7 @@ struct ManualPage {
       heading("Description")
       add(
         escaped(
-          "A program of its own, grapevine-\(command.name), which is built from source. --help lists its options."
+          "Runs the separate program grapevine-\(command.name), which is built from source. --help lists its options."
         ))
       return
     }
@@ -40,15 +40,20 @@ struct ManualPage {
 
   /// Creates the page of all commands.
   init(of commands: [Command]) {
-    begin("grapevine", "reliable gossip between processes")
+    begin("grapevine", "cluster membership, pub/sub and a replicated key-value map")
     heading("Synopsis")
     add(bold("grapevine") + " COMMAND [OPTION]...")
     heading("Commands")
     list(commands.map { ("grapevine-\($0.name)(1)", $0.summary) })
     heading("Environment")
     list([
-      (AgentSearch.variable, "The agent to ask: its port, its control socket or unix:DIRECTORY/NUMBER"),
-      ("XDG_RUNTIME_DIR", "Where agents of this user put their control sockets, in grapevine/PORT.sock"),
+      (
+        AgentSearch.variable, "The agent to connect to: its port, its control socket or unix:DIRECTORY/NUMBER"
+      ),
+      (
+        "XDG_RUNTIME_DIR",
+        "The directory in which your agents create their control sockets, as grapevine/PORT.sock"
+      ),
     ])
     heading("Exit status")
     list(HelpCommand.exitCodes.map { ("\($0.code)", $0.meaning) })

@@ -121,7 +121,7 @@ package struct CommandLineTable: Sendable {
       }
       if case .flag = option.value {
         guard attached == nil else {
-          throw failure("\(option.name) takes no value; found \(quoted(argument))")
+          throw failure("\(option.name) takes no value, but got \(quoted(argument))")
         }
         parsed.add("", to: option.name)
         continue
@@ -151,8 +151,8 @@ package struct CommandLineTable: Sendable {
   private func add(_ operand: String, to parsed: inout Arguments) throws(UsageError) {
     guard parsed.operands.count < operands.count || operands.last?.isRepeated == true else {
       throw failure(
-        "found \(quoted(operand)) besides \(parsed.operands.map { quoted($0) }.joined(separator: " and ")); "
-          + "allowed is one \(operands.map(\.name).joined(separator: " and one "))")
+        "expected one \(operands.map(\.name).joined(separator: " and one ")), but got the extra "
+          + "argument \(quoted(operand)): put text that contains spaces in quotes")
     }
     let place = operands[min(parsed.operands.count, operands.count - 1)]
     guard place.takesBytes || !RawText.isRaw(operand) else {
@@ -179,7 +179,7 @@ package struct CommandLineTable: Sendable {
     guard names.count <= Self.namesAtOnce else {
       return failure("\(kind) \(quoted(argument)); 'grapevine \(name) --help' lists all options")
     }
-    return failure("\(kind) \(quoted(argument)); allowed are \(names.joined(separator: ", "))")
+    return failure("\(kind) \(quoted(argument)); expected one of: \(names.joined(separator: ", "))")
   }
 
   /// Splits `--name=value` into its two parts.

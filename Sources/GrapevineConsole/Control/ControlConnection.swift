@@ -45,13 +45,13 @@ package final class ControlConnection {
     self.lineLimit = lineLimit
     self.patience = patience
     descriptor = UnixSocket.make()
-    guard descriptor >= 0 else { throw ControlFailure("no socket can be made", error: -descriptor) }
+    guard descriptor >= 0 else { throw ControlFailure("cannot create a socket", error: -descriptor) }
     // Before connecting, which would block forever on the full backlog of a stopped agent.
     UnixSocket.makeNonBlocking(descriptor)
     let error = Self.connect(descriptor, to: path, within: patience)
     switch -error {
     case 0: break
-    case ECONNREFUSED: throw ControlFailure("no agent listens at \(path): it has ended")
+    case ECONNREFUSED: throw ControlFailure("no agent listens at \(path): it has exited")
     case ENOENT:
       throw ControlFailure(
         "there is no control socket \(path): start that agent, or choose another one\(AgentSearch().alternatives)"
@@ -61,7 +61,7 @@ package final class ControlConnection {
       throw ControlFailure(
         "this user may not use the agent at \(path): run this as the agent's user, or as a user of its --admit-group"
       )
-    default: throw ControlFailure("the agent at \(path) cannot be asked", error: -error)
+    default: throw ControlFailure("cannot connect to the agent at \(path)", error: -error)
     }
     try Self.check(UnixRights.peer(of: descriptor), among: trusted, at: path)
     try send(Array("\(request)\n".utf8) + value)
@@ -88,8 +88,8 @@ package final class ControlConnection {
     guard let listener else { throw ControlFailure("the system does not report who listens at \(path)") }
     guard !trusted.contains(listener), !GroupSocket.isTrusted(path) else { return }
     throw ControlFailure(
-      "another user (\(listener)) listens at \(path), and was asked nothing: if the agent is that user's, run this as "
-        + "that user, as with sudo -u '#\(listener)'; if not, name yours with --agent")
+      "another user (\(listener)) listens at \(path), so no request was sent: if the agent is that "
+        + "user's, run this as that user, as with sudo -u '#\(listener)'; if not, name yours with --agent")
   }
 
   deinit {
@@ -115,7 +115,7 @@ package final class ControlConnection {
   }
 
   private func silence() -> ControlFailure {
-    ControlFailure("the agent at \(path) does not answer: it may be stopped or overloaded")
+    ControlFailure("the agent at \(path) does not respond: it may be stopped or overloaded")
   }
 
   /// Returns the next line of the response without its newline; nil when the agent has closed the connection,
@@ -132,7 +132,7 @@ package final class ControlConnection {
       incoming.removeFirst(start)
       (start, searched) = (0, incoming.count)
       guard incoming.count <= lineLimit else {
-        throw ControlFailure("the process at \(path) is not an agent: it sent a line without end")
+        throw ControlFailure("the process at \(path) is not an agent: it sent an unterminated line")
       }
       guard try read(milliseconds) else { return nil }
     }

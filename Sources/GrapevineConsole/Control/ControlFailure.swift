@@ -21,7 +21,7 @@ package struct ControlFailure: Error, Equatable, CustomStringConvertible {
     // It lists the requests that it knows, which helps programs alone.
     let text =
       error.hasPrefix("unknown request ")
-      ? "the agent is older than this command: start it again with the present version, or use its own program"
+      ? "the agent is older than this command: restart it with the current version, or use the agent's own binary"
       : "the agent says: \(Terminal.printable(error))"
     self.init(text, reason: reason)
   }

@@ -81,7 +81,7 @@ package struct ControlPlace: Equatable, Sendable {
   /// Creates the directory if it is missing, and checks it.
   package func prepare() throws(ControlFailure) {
     if mkdir(directory, 0o700) != 0, errno != EEXIST {
-      throw ControlFailure("the directory \(directory) cannot be made", error: errno)
+      throw ControlFailure("the directory \(directory) cannot be created", error: errno)
     }
     try check()
   }
@@ -104,7 +104,8 @@ package struct ControlPlace: Equatable, Sendable {
       throw ControlFailure("the directory \(directory) belongs to another user (\(status.st_uid)): \(advice)")
     }
     guard status.st_mode & 0o022 == 0 else {
-      throw ControlFailure("others may write to the directory \(directory): chmod 700 \(directory)")
+      throw ControlFailure(
+        "the directory \(directory) is writable by other users: run 'chmod 700 \(directory)'")
     }
   }
 

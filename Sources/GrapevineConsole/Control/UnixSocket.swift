@@ -12,7 +12,7 @@ package enum UnixSocket {
   /// Refuses texts that cannot be the path of a socket.
   package static func check(path: String) throws(ControlFailure) {
     guard !path.isEmpty, !path.utf8.contains(0) else {
-      throw ControlFailure("\(quoted(path)) is no name of a file")
+      throw ControlFailure("\(quoted(path)) is not a valid file name")
     }
     guard path.utf8.count <= pathLimit else {
       throw ControlFailure(

@@ -38,7 +38,7 @@ package enum InterfaceAddress {
   package static func text(of error: any Error) -> String {
     guard case TransportError.address(.unresolved(_, let host, let reason)) = error else { return "\(error)" }
     guard if_nametoindex(host) == 0 else { return "--bind: the interface \(quoted(host)) has no address" }
-    return "--bind: no interface and no host is called \(quoted(host)) (\(reason))"
+    return "--bind: \(quoted(host)) is neither a network interface nor a known host (\(reason))"
   }
 
   /// Returns the contacts without those that lead to the agent itself, so that all machines can have the same

@@ -22,7 +22,7 @@ package struct FileFailure: Error, Equatable {
 
 /// Reads a file of at most `limit` bytes; of a longer one, the first `limit` bytes and one more.
 package func readFile(_ path: String, limit: Int) throws(FileFailure) -> [UInt8] {
-  guard !path.utf8.contains(0) else { throw FileFailure(reason: "which is no name of a file") }
+  guard !path.utf8.contains(0) else { throw FileFailure(reason: "which is not a valid file name") }
   let descriptor = RawText.withCString(path) { open($0, O_RDONLY | O_CLOEXEC) }
   guard descriptor >= 0 else { throw FileFailure(code: errno) }
   defer { close(descriptor) }

@@ -68,7 +68,7 @@ package struct ListeningPlace {
       throw ControlFailure("\(text) is in use: choose another port with \(place.option.name)", reason: inUse)
     }
     throw ControlFailure(
-      "nobody can listen at \(text)", error: reason,
+      "cannot listen at \(text)", error: reason,
       reason: reason == EADDRNOTAVAIL ? ControlFailure.networkMissing : nil)
   }
 

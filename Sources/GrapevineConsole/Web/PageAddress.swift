@@ -78,7 +78,7 @@ package struct PageAddress: Sendable {
       access == .demo
       ? "the page of a demo can only be on this machine, such as at 127.0.0.1:\(port)"
       : "add \(option.secret) FILE, a file with a secret"
-    throw ControlFailure("\(option.name) is \(text), which others than this machine reach: \(remedy)")
+    throw ControlFailure("\(option.name) \(text) is reachable from other machines: \(remedy)")
   }
 
   /// Returns the page's URL at the bound port. For a wildcard address it has the first address that other

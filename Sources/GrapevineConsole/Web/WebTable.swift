@@ -8,35 +8,37 @@ extension CommandLineTable {
   package static let web = CommandLineTable(
     name: "web",
     summary:
-      "Serves a web page that shows an agent's cluster, and metrics for monitoring. It is read-only.",
+      "Serves a read-only web page of the local agent's cluster, and metrics for monitoring.",
     options: [
       Option(
         name: "--http", placeholder: "HOST:PORT", value: .text(default: "127.0.0.1:7980"),
         help:
-          "Where to listen; a port alone is one of 127.0.0.1, and port 0 picks a free one. An address that other machines reach requires "
-          + "--http-token"),
+          "The address to listen on. A port alone means 127.0.0.1, and port 0 picks a free port. An "
+          + "address that other machines can reach requires --http-token"),
       Option(
         name: "--http-token", placeholder: "FILE", value: .text(default: ""),
         help:
-          "A file with a secret of at least \(shortestToken) characters, which requests must include, and which only its owner may "
-          + "read",
+          "Require the secret in this file, of at least \(shortestToken) characters, in every request. "
+          + "The file must be readable only by its owner",
         defaultText: "none"),
       .agent,
       Option(name: "--exit-at-end", value: .flag, help: "Exit when standard input ends"),
       Option(
         name: "--playground", value: .flag,
-        help: "Show buttons that control a demo, which reads their requests from standard output"),
+        help:
+          "Show the playground's controls, and write their requests to standard output for 'grapevine demo'"),
       Option(
-        name: "--json", value: .flag, help: "Print the page's address, or what is wrong, as a JSON object"),
+        name: "--json", value: .flag, help: "Print the page's address, or the error, as a JSON object"),
     ],
     notes: """
-      The page opens as http://HOST:PORT/, with a token as http://HOST:PORT/?token=SECRET. Monitoring reads /metrics, with
-      the header "Authorization: Bearer SECRET". /health and /ready answer with status 200 or 503. Docs/monitoring.md has more.
+      Open http://HOST:PORT/, or http://HOST:PORT/?token=SECRET if you use a token. Prometheus scrapes
+      /metrics with the header "Authorization: Bearer SECRET". /health and /ready respond with status 200
+      or 503. See Docs/monitoring.md.
       """,
     exitCodes: [
       (ExitCode.success, "SIGINT or SIGTERM was received, or standard input ended"),
-      (ExitCode.failure, "the address cannot be bound, or the file of the secret cannot be used"),
-      (ExitCode.usage, "the command line cannot be understood"),
+      (ExitCode.failure, "the address cannot be bound, or the token file is unusable"),
+      (ExitCode.usage, "invalid command line"),
     ],
     example: """
       grapevine web

@@ -54,7 +54,7 @@ package struct DirectWords: Equatable {
       }
     }
     guard time == nil || topic.isEmpty && order == .unordered && !isUrgent else {
-      throw ControlFailure("found count beside a topic or an order; only messages without both are counted")
+      throw ControlFailure("count cannot be combined with a topic or an order")
     }
   }
 
@@ -89,7 +89,7 @@ package struct DirectWords: Equatable {
       default: throw Self.unknown(word.name, Self.askUsage)
       }
     }
-    guard members.isEmpty || tag == nil else { throw ControlFailure("found to and tag; one is allowed") }
+    guard members.isEmpty || tag == nil else { throw ControlFailure("to and tag cannot be combined") }
   }
 
   private init(_ words: [[UInt8]], _ usage: String) throws(ControlFailure) {

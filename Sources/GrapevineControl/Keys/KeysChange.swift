@@ -19,14 +19,14 @@ package enum KeysChange: Equatable, Sendable {
     let verb = words.first ?? "list"
     let what = words.count > 1 ? words[1] : nil
     guard words.count <= 2 else {
-      throw ControlFailure("found \(quoted(words[2])), for which there is no use")
+      throw ControlFailure("unexpected argument \(quoted(words[2]))")
     }
     switch verb {
     case "list":
       guard what == nil else { throw ControlFailure("list takes no arguments") }
       self = .list
     case "install":
-      guard let what, !what.isEmpty else { throw ControlFailure("install needs the name of a file of keys") }
+      guard let what, !what.isEmpty else { throw ControlFailure("install needs the name of a key file") }
       self = .install(file: what)
     case "use": self = .use(try Self.key(what, verb))
     case "retire": self = .retire(try Self.key(what, verb))
@@ -38,11 +38,11 @@ package enum KeysChange: Equatable, Sendable {
       }
       guard let policy = PlaintextPolicy(name: what) else {
         throw ControlFailure(
-          "\(quoted(what)) is no step; allowed are "
+          "unknown policy step \(quoted(what)); expected one of: "
             + PlaintextPolicy.allCases.map(\.name).joined(separator: ", "))
       }
       self = .policy(policy)
-    default: throw ControlFailure("unknown verb \(quoted(verb)); allowed are \(Self.verbs)")
+    default: throw ControlFailure("unknown verb \(quoted(verb)); expected one of: \(Self.verbs)")
     }
   }
 

@@ -45,10 +45,10 @@ extension MessageLoss {
     let messages: String = (count.map { counted($0, "message") } ?? "messages") + origin
     return switch reason {
     case .cancelled: "a large message\(origin) was cancelled"
-    case .sendersForgotten: "messages may be lost: their senders were forgotten while the agent was away"
-    case .overtaken: "later messages come without earlier ones\(origin), which may still arrive"
-    case .undated: "messages of unknown age come as history, although some may be new"
-    case .restart: "the agent has restarted, and messages of its earlier run are not passed on"
+    case .sendersForgotten: "messages may be lost: their senders were forgotten while the agent was offline"
+    case .overtaken: "later messages are delivered ahead of earlier ones\(origin), which may still arrive"
+    case .undated: "messages of unknown age are delivered as history, although some may be new"
+    case .restart: "the agent restarted, and messages that it received before the restart are not replayed"
     case .earlier: "\(count == nil ? "" : "up to ")\(messages) came before listening began"
     default: "\(messages) \(count == 1 ? "is" : "are") lost"
     }

@@ -4,5 +4,5 @@
 package enum LeaveWarning {
   /// The timeout for handing over rate-limited messages has expired.
   package static let lackOfMessages: String =
-    "neighbours lack messages that waited for the limits of what is sent"
+    "neighbours are missing messages that were still queued behind the rate limit"
 }

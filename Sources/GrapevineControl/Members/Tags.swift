@@ -17,7 +17,7 @@ package enum Tags {
     var tags: [String: String] = [:]
     for text in list {
       guard let sign = text.firstIndex(of: "="), sign != text.startIndex else {
-        throw TagError(description: "found \(quoted(text)); a tag is KEY=VALUE")
+        throw TagError(description: "invalid tag \(quoted(text)): expected KEY=VALUE")
       }
       var (key, value) = (String(text[..<sign]), text[text.index(after: sign)...])
       // As in `role = web`.
@@ -25,7 +25,7 @@ package enum Tags {
         (key, value) = (String(key[...last]), value.drop(while: \.isWhitespace))
       }
       guard tags.updateValue(String(value), forKey: key) == nil else {
-        throw TagError(description: "found \(quoted(key)) twice; each key is allowed once")
+        throw TagError(description: "the tag \(quoted(key)) is given twice")
       }
     }
     try check(tags)

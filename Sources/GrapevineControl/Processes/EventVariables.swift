@@ -51,23 +51,23 @@ package struct EventVariables: Sendable {
   package static let ofMessages: [(name: String, value: String)] = [
     ("GRAPEVINE_EVENT", "message"),
     ("GRAPEVINE_NAME", "the sender's name, if it has one"),
-    ("GRAPEVINE_ADDRESS", "its address"),
-    ("GRAPEVINE_SENDER", "its run, as \"sender\" in JSON"),
+    ("GRAPEVINE_ADDRESS", "the sender's address"),
+    ("GRAPEVINE_SENDER", "the sender's process instance, as \"sender\" in JSON"),
     ("GRAPEVINE_TOPIC", "the topic, if there is one"),
-    ("GRAPEVINE_DIRECT", "1 for a message to this agent alone"),
-    ("GRAPEVINE_TIME", "when it was sent, in milliseconds since 1970"),
-    ("GRAPEVINE_REPEATED", "1 when a command may have run for it before"),
-    ("GRAPEVINE_HISTORY", "1 when it was sent before the agent first joined"),
+    ("GRAPEVINE_DIRECT", "1 if the message was sent only to this agent"),
+    ("GRAPEVINE_TIME", "when the message was sent, in milliseconds since 1970"),
+    ("GRAPEVINE_REPEATED", "1 if a command may already have run for this event"),
+    ("GRAPEVINE_HISTORY", "1 if the message was sent before the agent first joined"),
   ]
 
   /// The other variables of an agent's handlers.
   package static let ofOthers: [(name: String, value: String)] = [
-    ("GRAPEVINE_KEY", "the key of a tuple; empty for a key with a NUL byte, which no variable can hold"),
-    ("GRAPEVINE_CHANGE", "its change, such as published or removed"),
+    ("GRAPEVINE_KEY", "the tuple's key; empty if the key contains a NUL byte"),
+    ("GRAPEVINE_CHANGE", "the tuple's change, such as published or removed"),
   ]
 
   /// Returns a paragraph for a help text.
   package static func help(_ rows: [(name: String, value: String)]) -> String {
-    "A command finds in its environment:\n\n" + table(rows).dropLast()
+    "The command receives these environment variables:\n\n" + table(rows).dropLast()
   }
 }

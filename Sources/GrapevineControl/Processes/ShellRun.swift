@@ -102,7 +102,7 @@ package struct ShellRun {
         return kill(child, "it printed more than \(outputLimit) bytes")
       }
       guard MonotonicClock.now() < end else {
-        return kill(child, "it did not end within \(Fixed.short(Double(patience ?? 0) / 1e9)) s")
+        return kill(child, "it timed out after \(Fixed.short(Double(patience ?? 0) / 1e9)) s")
       }
     }
   }

@@ -80,7 +80,7 @@ package enum TupleReport {
     _ error: TupleError, _ output: inout JSONWriter, removals: TupleRemovals? = nil
   ) {
     let places = removals.map {
-      "; \($0.count) removed ones occupy slots, usually for 250 s, and until \(WallClock.date($0.until)) at the latest"
+      "; \($0.count) tombstones occupy slots, usually for 250 s, and until \(WallClock.date($0.until)) at the latest"
     }
     output.object { object in
       object.field("error", text(of: error) + (places ?? ""))
@@ -106,7 +106,7 @@ package enum TupleReport {
   package static func text(of error: TupleError) -> String {
     switch error {
     case .valueTooLong(let limit):
-      "the value is too long: it has at most \(limit) bytes (--value-limit of all agents)"
+      "the value is too long: the limit is \(limit) bytes (--value-limit of all agents)"
     case .full:
       "the map of tuples is full: remove some, or raise --tuple-limit, --tuple-bytes or --memory of all agents"
     case .membershipNeeded: "an ephemeral tuple needs the list of members, which this agent does not keep"

@@ -55,7 +55,7 @@ struct ControlEndToEndTests {
     }
     #expect(try asked.ask("health").last?["lifecycle"]?.text == "connected")
     #expect(try asked.ask("tags role=web note=a%20b").last?["tags"]?["note"]?.text == "a b")
-    #expect(try asked.ask("tags role").last?["error"]?.text == "found \"role\"; a tag is KEY=VALUE")
+    #expect(try asked.ask("tags role").last?["error"]?.text == "invalid tag \"role\": expected KEY=VALUE")
     #expect(
       try asked.ask("tuples").last?["error"]?.text?.hasPrefix(
         "unknown request \"tuples\"; allowed are members, watch, tags KEY=VALUE..., health, tuple-get KEY")
@@ -99,7 +99,7 @@ struct ControlEndToEndTests {
     kill(first.agent.process.processIdentifier, SIGKILL)
     _ = first.agent.finish()
     let dead = try RunningProgram(["members", "--agent", first.path]).finish()
-    #expect(dead.code == 1 && dead.error.contains("it has ended"))
+    #expect(dead.code == 1 && dead.error.contains("it has exited"))
     try Asked(in: first.directory).end()
     let missing = try RunningProgram(["agent", "--bind", "127.0.0.1:0", "--control", "/no/such/agent.sock"])
       .finish()
@@ -134,7 +134,9 @@ struct ControlEndToEndTests {
       environment: ["XDG_RUNTIME_DIR": directory.file("no/such")])
     #expect(nowhere.line(with: "\"listening\"")?.contains("\"control\"") == false)
     let ended = nowhere.terminate()
-    #expect(ended.code == 0 && ended.error.contains("nobody can ask this agent for its members and tuples"))
+    #expect(
+      ended.code == 0
+        && ended.error.contains("running without a control socket, so commands cannot reach this agent"))
   }
 
   @Test("a watch ends cleanly on a signal, and with an error when the agent exits")
@@ -160,7 +162,7 @@ struct ControlEndToEndTests {
     for (answer, reason) in [
       ("hello\n", "the process at the socket is not an agent"),
       ("{\"error\":\"no\\u001b\"}\n", "the agent says: no\\x1b"),
-      ("", "has disconnected"), (String(repeating: "x", count: 200_000), "a line without end"),
+      ("", "has disconnected"), (String(repeating: "x", count: 200_000), "an unterminated line"),
     ] {
       let command = try RunningProgram(["members", "--agent", path])
       var wait = pollfd(fd: socket.descriptor, events: Int16(POLLIN), revents: 0)

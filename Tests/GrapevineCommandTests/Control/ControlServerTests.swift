@@ -208,7 +208,7 @@ struct ControlServerTests {
     let crowd = try (0..<ControlServer.clientLimit).map { _ in try TestClient(served.path) }
     for client in crowd { client.write(Array("busy\n".utf8)) }
     for client in crowd { #expect(client.nextBytes().contains("end")) }
-    #expect(try served.ask("echo\n").contains("16 others are being answered"))
+    #expect(try served.ask("echo\n").contains("the agent is busy with 16 other requests"))
     let patient = try (0..<84).map { _ in try TestClient(served.path) }
     for client in patient { client.write(Array("echo here\n".utf8)) }
     for client in crowd { client.close() }
@@ -246,7 +246,7 @@ struct ControlServerTests {
     for watcher in watchers { watcher.write(Array("quiet\n".utf8)) }
     for watcher in watchers { #expect(watcher.nextBytes().contains("end")) }
     #expect(try served.ask("echo here\n") == "{\"words\":\"here\"}\n")
-    #expect(try served.ask("quiet\n").contains("40 others are watching"))
+    #expect(try served.ask("quiet\n").contains("40 other clients are watching"))
     await served.end()
   }
 
@@ -285,7 +285,7 @@ struct ControlServerTests {
         failures.append("\(error)")
       }
     }
-    #expect(failures.count == 140 && failures.allSatisfy { $0.contains("does not answer") }, "\(failures)")
+    #expect(failures.count == 140 && failures.allSatisfy { $0.contains("does not respond") }, "\(failures)")
   }
 
   @Test("stopping ends every connection")

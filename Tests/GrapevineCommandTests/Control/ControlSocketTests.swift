@@ -63,8 +63,8 @@ struct ControlSocketTests {
   func badDirectories() throws {
     let folder = try Folder()
     try folder.directory.setMode(0o770)
-    #expect(failure { try folder.place.prepare() }.contains("others may write to the directory"))
-    #expect(failure { _ = try folder.place.sockets() }.contains("others may write to the directory"))
+    #expect(failure { try folder.place.prepare() }.contains("is writable by other users"))
+    #expect(failure { _ = try folder.place.sockets() }.contains("is writable by other users"))
     try folder.directory.setMode(0o755)
     #expect(failure { try folder.place.prepare() } == "no failure")
     let link = ControlPlace(directory: folder.path + "/link")
@@ -74,7 +74,7 @@ struct ControlSocketTests {
     try Data().write(to: URL(filePath: file.directory))
     #expect(failure { try file.prepare() }.contains("is not a directory"))
     let missing = ControlPlace(directory: folder.path + "/no/such")
-    #expect(failure { try missing.prepare() }.contains("cannot be made: No such file"))
+    #expect(failure { try missing.prepare() }.contains("cannot be created: No such file"))
     #expect(try missing.sockets() == [])
   }
 
@@ -94,7 +94,7 @@ struct ControlSocketTests {
     #expect(FileManager.default.fileExists(atPath: path))
     for socket in [socket, next] { close(socket.descriptor) }
     try Data("text".utf8).write(to: URL(filePath: folder.path + "/2.sock"))
-    #expect(failure { _ = try ControlSocket.create(at: folder.path + "/2.sock") }.contains("is no socket"))
+    #expect(failure { _ = try ControlSocket.create(at: folder.path + "/2.sock") }.contains("is not a socket"))
     #expect(try Data(contentsOf: URL(filePath: folder.path + "/2.sock")) == Data("text".utf8))
   }
 
@@ -104,7 +104,7 @@ struct ControlSocketTests {
     #expect(
       failure { _ = try ControlSocket.create(at: long) }.hasSuffix(
         "has \(UnixSocket.pathLimit + 1) bytes; a socket's path has at most \(UnixSocket.pathLimit)"))
-    #expect(failure { _ = try ControlSocket.create(at: "") } == "\"\" is no name of a file")
+    #expect(failure { _ = try ControlSocket.create(at: "") } == "\"\" is not a valid file name")
     #expect(failure { _ = try ControlSocket.create(at: "/no/such/1.sock") }.contains("No such file"))
     let folder = try Folder()
     let longest =
@@ -157,7 +157,7 @@ struct ControlSocketTests {
     }
     #expect(ask([geteuid(), 0]) == "no failure")
     let text = ask([geteuid() &+ 1])
-    #expect(text.contains("another user (\(geteuid())) listens at \(socket.path), and was asked nothing"))
+    #expect(text.contains("another user (\(geteuid())) listens at \(socket.path), so no request was sent"))
     #expect(text.contains("sudo -u '#\(geteuid())'") && text.contains("--agent"))
     // Of both connections only the first has brought something.
     var bytes = [UInt8](repeating: 0, count: 64)
@@ -180,7 +180,7 @@ struct ControlSocketTests {
     try files.setAttributes([.posixPermissions: 0o640], ofItemAtPath: file)
     try files.removeItem(atPath: socket.path)
     try files.createSymbolicLink(atPath: socket.path, withDestinationPath: file)
-    #expect(failure { _ = try ControlSocket.create(at: socket.path) }.contains("is no socket"))
+    #expect(failure { _ = try ControlSocket.create(at: socket.path) }.contains("is not a socket"))
     socket.remove()
     #expect(try files.destinationOfSymbolicLink(atPath: socket.path) == file)
     #expect(try folder.directory.mode(of: "file") == 0o640)

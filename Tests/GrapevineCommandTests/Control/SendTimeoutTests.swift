@@ -34,7 +34,7 @@ struct SendTimeoutTests {
       ["--rate-limit", "16KB/s"], join: founder.address(), control: socket)
     defer { agent.signal(SIGKILL) }
     try #require(agent.connects())
-    #expect(try blockUntil { try failure(at: socket).contains("does not answer") })
+    #expect(try blockUntil { try failure(at: socket).contains("does not respond") })
 
     // At this rate it takes more than a minute.
     agent.say(String(repeating: String(repeating: ".", count: 999) + "\n", count: 1_200))
@@ -48,6 +48,6 @@ struct SendTimeoutTests {
     }
 
     agent.freeze()
-    #expect(try failure(at: socket).contains("does not answer"))
+    #expect(try failure(at: socket).contains("does not respond"))
   }
 }

@@ -56,7 +56,7 @@ struct HandlerEndToEndTests {
     for word in ["bad", "slow", "good"] { try pair.send(word + "\n") }
     #expect(pair.second.wait { outputs($0) == ["message: good"] })
     let faults = pair.second.printed.compactMap { $0["event"]?.text == "handler" ? $0["fault"]?.text : nil }
-    #expect(faults == ["exit code 3", "it did not end within 4.5 s"])
+    #expect(faults == ["exit code 3", "it timed out after 4.5 s"])
     pair.end()
   }
 
@@ -83,7 +83,7 @@ struct HandlerEndToEndTests {
   func usage() throws {
     for (text, error) in [
       ("message", "it must be EVENT=COMMAND"), ("message=", "it must be EVENT=COMMAND"),
-      ("arrived=true", "has the event \"arrived\"; allowed are message"),
+      ("arrived=true", "has the event \"arrived\"; the events are message"),
       ("message:=true", "has the event \"message:\""),
     ] {
       let result = try RunningProgram(["agent", "--on", text]).finish()

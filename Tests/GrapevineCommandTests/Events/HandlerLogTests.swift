@@ -14,7 +14,9 @@ struct HandlerLogTests {
     log.finish()
     await log.forward { report in lines.withLock { $0.append(report.text) } }
     let texts = lines.withLock { $0 }
-    #expect(texts.first == "on message: the log lacks 44 runs, because its reader was too slow")
+    #expect(
+      texts.first == "on message: the log omits 44 runs of the command, because the log's reader was too slow"
+    )
     #expect(texts.count == 257 && texts.last == "on message: \\x1b300" && log.isEmpty)
   }
 }

@@ -27,7 +27,7 @@ struct SignalEndToEndTests {
     agent.signal(SIGTERM)
     let end = agent.finish()
     #expect(end.code == 0)
-    #expect(end.error.contains("start the agent again for what has changed: --name"), "\(end.error)")
+    #expect(end.error.contains("restart the agent to apply these changes: --name"), "\(end.error)")
   }
 
   @Test("an option that cannot change is named until the file has the agent's initial value again")
@@ -43,7 +43,7 @@ struct SignalEndToEndTests {
     }
     agent.signal(SIGTERM)
     let end = agent.finish()
-    let warnings = end.error.split(separator: "\n").count { $0.contains("for what has changed: --region") }
+    let warnings = end.error.split(separator: "\n").count { $0.contains("to apply these changes: --region") }
     #expect(end.code == 0 && warnings == 2, "\(end.error)")
   }
 

@@ -152,7 +152,7 @@ struct ListenLossTests {
     try agents.restartAndFetch()
     try agents.broadcast("new", topic: "news")
     #expect((0..<4).map { _ in listener.nextLine() } == ["away", "away", "away", "new"])
-    #expect(listener.line(with: "gap: the agent has restarted", of: listener.error) != nil)
+    #expect(listener.line(with: "gap: the agent restarted", of: listener.error) != nil)
     // It does not outlive its reader while it waits.
     agents.receiver.signal(SIGTERM)
     #expect(listener.line(with: "waiting for it", of: listener.error) != nil)

@@ -65,7 +65,7 @@ struct BadDayTests {
     }
     #expect(try run("tuples", "backup", "\(data)/applied/file").error.contains("own files"))
     for verb in ["backup", "restore"] {
-      #expect(try run("tuples", verb, "\(data)/tuples.sqlite").error.contains("a node that runs"))
+      #expect(try run("tuples", verb, "\(data)/tuples.sqlite").error.contains("a running node"))
     }
     for _ in 0..<2 { #expect(try run("tuples", "backup", "--force", "\(data)/backup").code == 0) }
     stop(agent)
@@ -85,8 +85,8 @@ struct BadDayTests {
   }
 
   @Test(arguments: [
-    (["--redis-min-members", "2"], "without --redis"),
-    (["--redis", "--redis-cut-off-after", "5s"], "without --redis-min-members"),
+    (["--redis-min-members", "2"], "requires --redis"),
+    (["--redis", "--redis-cut-off-after", "5s"], "requires --redis-min-members"),
     (["--join", "[::1]:7946"], "--bind [::]:PORT"),
   ])
   func `the check refuses options that cannot work`(options: [String], advice: String) throws {

@@ -30,7 +30,9 @@ struct KeepTests {
   func `the check shows the budget`(options: [String], bytes: Int) throws {
     let line = ["agent", "--check", "--bind", "127.0.0.1:0", "--control", "none"]
     let result = try RunningProgram(line + options).finish()
-    #expect(result.code == 0 && result.output.contains("\(bytes) bytes of messages for absent"), "\(result)")
+    #expect(
+      result.code == 0 && result.output.contains("\(bytes) bytes of messages retained for offline"),
+      "\(result)")
   }
 
   @Test func `the newest messages are saved when the disk does not take all`() throws {
@@ -58,7 +60,7 @@ struct KeepTests {
     agent.signal(SIGHUP)
     #expect(agent.wait { $0.contains { $0["changed"] == .array([.string("--keep")]) } })
     let info = try run("info", at: "a")
-    #expect(info.contains("covers an absence of") && info.contains("of \(ByteText.text(32 << 20)) (--keep)"))
+    #expect(info.contains(" s of messages, ") && info.contains("of \(ByteText.text(32 << 20)) (--keep)"))
     #expect(try run("info", "--prometheus", at: "a").contains("\ngrapevine_kept_seconds"))
     stop(agent)
   }

@@ -96,7 +96,7 @@ struct ServiceManagerTests {
     let agent = try agent(
       ["--join", "127.0.0.1:9", "--join-timeout", "300ms"], ["NOTIFY_SOCKET": directory.file("notify")])
     #expect(manager.next() == ["STATUS=joining through 127.0.0.1:9"])
-    #expect(manager.next().first?.hasPrefix("STATUS=no contact answered (127.0.0.1:9)") == true)
+    #expect(manager.next().first?.hasPrefix("STATUS=no seed responded (127.0.0.1:9)") == true)
     #expect(agent.finish().code == 1)
   }
 

@@ -77,7 +77,7 @@ struct SettingsFileTests {
     arguments: [
       ("name a\ncolour red", "settings:2: unknown option \"--colour\""),
       ("nmae a", "settings:1: unknown option \"--nmae\"; did you mean --name?"),
-      ("name a\n\nname b", "settings:3: --name is in line 1 already; keep one of them"),
+      ("name a\n\nname b", "settings:3: --name is already set in line 1; keep one of them"),
       ("view 99", "settings:1: --view is \"99\"; it must be a whole number from 1 to 56"),
       ("name", "settings:1: --name needs a value; write --name NAME"),
       (
@@ -87,10 +87,10 @@ struct SettingsFileTests {
       ("bind 127.0.0.1:1 # here", "give a comment a line of its own, or put the value in quotes"),
       ("config other", "settings:1: \"--config\" is not allowed in a file"),
       ("check", "settings:1: \"--check\" is not allowed in a file"),
-      ("name \"web-1", "settings:1: --name is \"web-1, with a quote mark that has no partner; put all"),
-      ("tag role=web\"one", "settings:1: --tag is role=web\"one, with a quote mark"),
-      ("tag role='web", "settings:1: --tag is role='web, with a quote mark"),
-      ("tag role=a\ntag role=b", "settings:2: --tag role is in line 1 already; keep one of them"),
+      ("name \"web-1", "settings:1: --name is \"web-1, with an unmatched quote; quote the whole"),
+      ("tag role=web\"one", "settings:1: --tag is role=web\"one, with an unmatched quote"),
+      ("tag role='web", "settings:1: --tag is role='web, with an unmatched quote"),
+      ("tag role=a\ntag role=b", "settings:2: --tag role is already set in line 1; keep one of them"),
       ("zzz", "settings:1: unknown option \"--zzz\"; 'grapevine agent --help' lists all options"),
       ("name a\u{0}b", "settings:1: the line has the control character 0x0; write it again"),
     ])
@@ -101,7 +101,7 @@ struct SettingsFileTests {
   @Test("text in Latin-1 is refused with its line and byte")
   func latin() {
     let text = Array("name web\nname K".utf8) + [0xf6] + Array("ln".utf8)
-    #expect(fault(text) == "settings:2: 0xf6 as byte 7 of the line is no UTF-8; save the file as UTF-8")
+    #expect(fault(text) == "settings:2: 0xf6 as byte 7 of the line is not UTF-8; save the file as UTF-8")
   }
 
   @Test("an error that only all options together show names its line too, and the command line wins")
@@ -142,7 +142,7 @@ struct SettingsFileTests {
     let path = try directory.write(text, to: "settings")
     let right = try RunningProgram(["agent", "--config", path, "--check"]).finish()
     #expect(
-      right.code == 0 && right.output.contains("seals what is sent") && right.output.contains("127.0.0.1:9"))
+      right.code == 0 && right.output.contains("encrypts traffic") && right.output.contains("127.0.0.1:9"))
     #expect(directory.names == ["keys", "settings"])
     chmod(directory.file("keys"), 0o644)
     try directory.write("", to: "data")
@@ -158,7 +158,7 @@ struct SettingsFileTests {
     let path = try directory.write("bind 127.0.0.1:0\nkeys $CREDENTIALS_DIRECTORY/keys\n", to: "settings")
     let line = ["agent", "--config", path, "--check"]
     let service = try RunningProgram(line, environment: ["CREDENTIALS_DIRECTORY": directory.path]).finish()
-    #expect(service.code == 0 && service.output.contains("seals what is sent"), "\(service)")
+    #expect(service.code == 0 && service.output.contains("encrypts traffic"), "\(service)")
     let shell = try RunningProgram(line).finish()
     #expect(shell.code == 0 && shell.output.contains("only the service itself can read"), "\(shell)")
     let agent = try RunningProgram(["agent", "--config", path]).finish()

@@ -41,8 +41,8 @@ struct StartConditionTests {
   }
 
   @Test(arguments: [
-    ("tags", Array("role=db".utf8), "cannot be understood"),
-    ("plaintext", Array("sealed".utf8), "cannot be understood"),
+    ("tags", Array("role=db".utf8), "are invalid"),
+    ("plaintext", Array("sealed".utf8), "is invalid"),
     ("cluster", Array(#"{"name":"other"}"#.utf8), "belongs to the cluster"),
     ("members", Array("GVMEMBER".utf8) + [0, 3] + [UInt8](repeating: 9, count: 200), "their format is 3"),
     ("tuples.sqlite", database(version: 3, of: "GVTP"), "newer version"),
@@ -99,13 +99,13 @@ struct StartConditionTests {
 
   @Test func `a name of the cluster that cannot be read stops the start and the check`() throws {
     try #require(mkdir(directory.file(data + "/cluster"), 0o700) == 0)
-    #expect(try check().error.contains("unreadable name of its cluster"))
-    #expect(try WatchedAgent(options).finish().error.contains("unreadable name of its cluster"))
+    #expect(try check().error.contains("is unreadable. To bring its tuples"))
+    #expect(try WatchedAgent(options).finish().error.contains("is unreadable. To bring its tuples"))
   }
 
   @Test func `a link that leads nowhere is no data directory`() throws {
     try #require(rmdir(directory.file(data)) == 0 && symlink("nowhere", directory.file(data)) == 0)
-    #expect(try check().error.contains("leads nowhere") && WatchedAgent(options).finish().code == 1)
+    #expect(try check().error.contains("a broken symbolic link") && WatchedAgent(options).finish().code == 1)
   }
 
   @Test func `two servers at one address are refused`() throws {

@@ -35,7 +35,7 @@ struct TopScreenTests {
     var screen = TopScreen()
     let lines = screen.lines(try look(try members(count)), news(latest), width: 80, height: 24).map(\.text)
     #expect(lines.count == 24 && lines.allSatisfy { $0.cells <= 80 && !$0.contains("\u{1b}") })
-    #expect(lines[23].contains("q ends") && lines[5].contains("failed"), "\(lines)")
+    #expect(lines[23].contains("q quits") && lines[5].contains("failed"), "\(lines)")
     #expect(latest == 0 || lines[22].hasSuffix("line \(latest - 1)"))
   }
 
@@ -58,7 +58,7 @@ struct TopScreenTests {
       look.reported.add(try JSONReader.read(Array(line.utf8)[...]))
     }
     let lines = TopScreen.plain(look)
-    #expect(lines[1].hasPrefix("9 alive, 1 more failed as others report;"), "\(lines)")
+    #expect(lines[1].hasPrefix("9 alive, 1 more reported as failed by other members;"), "\(lines)")
     #expect(lines[3] == #"Failed before this agent started: web-4\x1b (35 min ago)"#)
   }
 
@@ -75,9 +75,11 @@ struct TopScreenTests {
     let line = #"{"name":"a","counts":{"alive":3},"slow":["b\u001b"],"leftBehind":["c"]}"#
     let state = try JSONReader.read(Array(line.utf8)[...])
     let look = TopLook(state: state, members: [], counters: .null, before: nil)
-    #expect(TopScreen.plain(look)[1].hasPrefix(#"3 alive, slow: b\x1b, left behind: c"#))
+    #expect(TopScreen.plain(look)[1].hasPrefix(#"3 alive, slow: b\x1b, lagging: c"#))
     let info = InfoText.state(state, [], now: 0)
-    #expect(info.contains(#"b\x1b: senders wait; see --leave-slow-after"#) && info.contains("c: too slow"))
+    #expect(
+      info.contains(#"b\x1b: publishers are slowed by back pressure; see --leave-slow-after"#)
+        && info.contains("c: too slow"))
   }
 
   @Test func `without a terminal all members are printed`() throws {
@@ -163,7 +165,7 @@ struct TopScreenTests {
       TopFailures.Account(viewer: $0.0, suspected: $0.1, failed: $0.2)
     }
     let story = TopFailures.story(accounts) { "node-\($0)" } ?? ""
-    #expect(story.hasPrefix("node-b got no answer from it at "), "\(story)")
+    #expect(story.hasPrefix("node-b got no response from it at "), "\(story)")
     #expect(story.hasSuffix("2.0 s later, 2 members had declared it failed."), "\(story)")
     #expect(TopFailures.story([]) { $0 } == nil)
   }

@@ -33,7 +33,7 @@ struct TopTerminalTests {
 
     terminal.type("\r")
     terminal.screen(with: "grapevine forget node-10 --agent ")
-    terminal.screen(with: "got no answer from it at ")
+    terminal.screen(with: "got no response from it at ")
     terminal.type("\u{1b}")
     terminal.screen(with: "Enter details")
     terminal.type("s")
@@ -57,7 +57,7 @@ struct TopTerminalTests {
     let terminal = try TestTerminal(["top", "--agent", control, "--interval", "0.2"], columns: 60, rows: 12)
     terminal.screen(with: "before at 127.0.0.1:")
     first.signal(SIGKILL)
-    terminal.screen(with: "Waiting for it to start again")
+    terminal.screen(with: "Waiting for it to restart")
     terminal.type("?")
     terminal.screen(with: "KEYS")
     terminal.type("?")

@@ -307,7 +307,7 @@ struct WebEndToEndTests {
     #expect(try page.event("nothing") == nil)
     #expect(blockUntil { (try? web.get("/health").status) == 200 })
     web.agent.signal(SIGKILL)
-    #expect(web.agent.finish().error.contains("the program of the web page has ended (signal 9)"))
+    #expect(web.agent.finish().error.contains("the web server exited (signal 9)"))
     #expect(blockUntil { (try? TestBrowser(port: web.port)) == nil })
   }
 }

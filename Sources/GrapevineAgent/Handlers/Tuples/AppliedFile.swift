@@ -62,7 +62,7 @@ struct AppliedFile {
     }
     guard isDamaged || bytes == nil && access(path, F_OK) == 0 else { return values }
     warn(
-      "\(path) is damaged or unreadable: its command runs again for all tuples, and may miss tuples that have ended. Check the disk"
+      "\(path) is damaged or unreadable: its command runs again for all tuples, and may miss removed tuples. Check the disk"
     )
     return values.mapValues { AppliedValue(digest: $0.digest, end: $0.end, starts: 1) }
   }

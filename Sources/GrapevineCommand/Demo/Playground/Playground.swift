@@ -43,13 +43,13 @@ final class Playground {
     let page = try openPage()
     for _ in 1..<count { try add() }
     Standard.output(
-      "\(count) agents run on this machine, and their page is at \(page.url)\n"
-        + "Commands reach them with --agent \(agents[0].control)\nCtrl-C ends all of them.\n")
+      "\(count) agents run on this machine, and their page is at \(page.url)\nCommands reach them "
+        + "with --agent \(agents[0].control)\nCtrl-C stops all of them.\n")
     while page.process.output >= 0 {
       try turn()
       if let words = chat.next(rate) { agents.filter(\.answers).randomElement()?.say(words) }
     }
-    throw .page(ControlFailure("the program of the web page has ended: \(page.waitForEnd())"))
+    throw .page(ControlFailure("the web server has exited: \(page.waitForEnd())"))
   }
 
   private func openPage() throws(DemoFailure) -> ServedPage {
@@ -113,7 +113,7 @@ extension Playground {
     case "look": return nil
     // A new process has a new address, which would connect both sides.
     case let verb? where ["add", "restart"].contains(verb) && agents.contains(where: \.isAway):
-      return "No member can start during a cut: heal the network first."
+      return "No member can start during a partition: heal the network first."
     case "add": return start()
     case "cut": return cut(request["members"])
     case "heal":
@@ -141,7 +141,7 @@ extension Playground {
     default: return "This version knows no \(quoted(verb))."
     }
     guard agent !== agents[0] || verb == "send" else {
-      return "The page looks at the cluster through \(agent.name): choose another one."
+      return "The page is connected to the cluster through \(agent.name): choose another one."
     }
     switch verb {
     case "send":
