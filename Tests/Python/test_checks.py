@@ -84,7 +84,7 @@ def test_a_check_that_hangs_fails_and_is_killed_with_its_children(bed: PythonBed
     until(agent.tuples)
     (bed.home / "hang").touch()
     until(lambda: hanging(bed))
-    until(lambda: not agent.tuples() and "within 0.3 s" in log(bed))
+    until(lambda: not agent.tuples() and "timed out after 0.3 s" in log(bed))
     (bed.home / "hang").unlink()
     until(lambda: agent.tuples() and not hanging(bed))
 

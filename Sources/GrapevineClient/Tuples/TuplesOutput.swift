@@ -58,7 +58,7 @@ struct TuplesOutput {
       Readiness.warning(for: value, of: "tuples " + call.verb.rawValue).map(complain)
       if value["held"]?.truth == true {
         complain(
-          "grapevine tuples \(call.verb.rawValue): this ended a hold on the key: restart the holder to restore it\n"
+          "grapevine tuples \(call.verb.rawValue): the key was held, and this command ended the hold: restart the holder to restore it\n"
         )
       }
       return take(end, line)

@@ -106,7 +106,7 @@ package enum TupleReport {
   package static func text(of error: TupleError) -> String {
     switch error {
     case .valueTooLong(let limit):
-      "the value is too long: the limit is \(limit) bytes (--value-limit of all agents)"
+      "the value is too long: it may be at most \(limit) bytes (--value-limit of all agents)"
     case .full:
       "the map of tuples is full: remove some, or raise --tuple-limit, --tuple-bytes or --memory of all agents"
     case .membershipNeeded: "an ephemeral tuple needs the list of members, which this agent does not keep"
