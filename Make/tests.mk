@@ -64,7 +64,10 @@ zgossip-peers: all-packages
 	    -o .build/zgossip/peer -l:libczmq.so.4 -lzmq; \
 	else echo "CZMQ is missing, so there are no real nodes of zgossip." >&2; fi
 
-picture: all-packages  ## Release: Take the picture of the playground for README (with Debian's Chromium)
+reference: all-packages  ## Release: Regenerate the reference pages of commands, metrics and notices
+	GRAPEVINE_WRITE_PAGES=1 ONLY=GeneratedPage Scripts/run-tests $(TEST_SECONDS) $(TEST_OPTIONS)
+
+picture: all-packages  ## Release: Take the reference picture of the playground for README (with Debian's Chromium)
 	@Scripts/need chromium
 	GRAPEVINE_PICTURE=$(CURDIR)/Docs/playground.png ONLY=BrowserTests/picture Scripts/run-tests $(TEST_SECONDS)
 

@@ -84,7 +84,7 @@ try await withThrowingDiscardingTaskGroup { [node, rooms] group in
   }
   while let words = readLine()?.split(separator: " ", maxSplits: 1).map(String.init) {
     guard words.count == 2 else { continue }
-    // A post that throws may have counted all the same; Docs/entities-and-jobs.md shows when a retry is safe.
+    // A post that throws may have been committed anyway; Docs/stored-state.md shows when a retry is safe.
     do { try await rooms[words[0]].post("\(user): \(words[1])") } catch { print("not confirmed: \(error)") }
   }
   await node.leave()  // hands over the rooms and the job

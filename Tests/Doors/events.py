@@ -193,7 +193,7 @@ def backlog(topic: str, length: int, megabytes: int, further_seconds: float = 4)
         readers = [reader for other in others if other.is_judged for reader in other.readers.values()]
         with cut_off(server):
             traffic.flood(server.chance.choice(others), topic, length, megabytes * 1_000_000, readers)
-            # As in a long cut, the messages are to come over 4 s late (Docs/redis.md, "Limits").
+            # As in a long cut, the messages are to come over 4 s late (Docs/limits.md, "Readers").
             time.sleep(further_seconds)
         # The time for catching up depends on the processors.
         server.set_health(False)

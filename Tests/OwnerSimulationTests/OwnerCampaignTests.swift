@@ -1,4 +1,4 @@
-// The table "When two instances overlap" of Docs/entities-and-jobs.md, in virtual time. OWNER_SEEDS=FIRST-LAST runs other seeds.
+// The table "Overlapping instances of an entity" of Docs/faults.md, in virtual time. OWNER_SEEDS=FIRST-LAST runs other seeds.
 
 import Foundation
 import Grapevine

@@ -5,7 +5,7 @@ import GrapevineActors
 import GrapevinePlatform
 import Synchronization
 
-/// Stands for a database, with the two statements of Docs/entities-and-jobs.md.
+/// Stands for a database, with the two statements of Docs/stored-state.md.
 distributed actor FencedStore {
   typealias ActorSystem = GossipActorSystem
 

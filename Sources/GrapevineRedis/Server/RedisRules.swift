@@ -3,7 +3,7 @@
 import GrapevineBacklog
 import GrapevineCore
 
-/// Who may use a server, and how much. Docs/redis.md lists the limits.
+/// Who may use a server, and how much. Docs/limits.md lists the limits.
 package struct RedisRules: Sendable {
   /// The memory of all clients.
   package let memory: Int
