@@ -292,7 +292,8 @@ let package = Package(
       name: "GrapevineTests",
       dependencies: ["TestSupport", "Grapevine", "GrapevineCore", "GrapevineTransport"],
       swiftSettings: settings),
-    .testTarget(name: "OwnerSimulationTests", dependencies: library, swiftSettings: settings),
+    .testTarget(
+      name: "OwnerSimulationTests", dependencies: library + ["TestBasics"], swiftSettings: settings),
     .testTarget(
       name: "GrapevineActorsTests",
       dependencies: [

@@ -109,5 +109,5 @@ fuzz-short: agent-packages  ## Test: Fuzz briefly, with the same inputs each tim
 	  SWIFT_BACKTRACE=enable=no .build/fuzz/release/GrapevineFuzz $$target -runs=$(SHORT_RUNS) -max_len=1300 \
 	    -artifact_prefix=.build/fuzz/ -len_control=0 -seed=1 || exit 1; done
 
-.PHONY: test test-library test-all test-rest test-build test-programs test-tools zgossip-peers picture check plain \
-  check-long race fuzz fuzz-short
+.PHONY: test test-library test-all test-rest test-build test-programs test-tools zgossip-peers reference picture \
+  check plain check-long race fuzz fuzz-short

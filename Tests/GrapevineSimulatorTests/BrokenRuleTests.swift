@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import GrapevineCore
@@ -5,7 +6,7 @@ import Testing
 
 /// Each rule that is left out on purpose must show in a figure of the simulator, which with the rule is where
 /// it belongs.
-@Suite("Broken rules: the figures show them")
+@Suite("Broken rules: the figures show them", .enabled(if: SlowTests.areEnabled, "\(SlowTests.reason)"))
 struct BrokenRuleTests {
   private static let nodes = 200
 

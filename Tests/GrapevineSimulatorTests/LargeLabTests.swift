@@ -1,8 +1,9 @@
 import GrapevineCore
 import GrapevineSimulator
+import TestSupport
 import Testing
 
-@Suite("A large message on long and narrow paths")
+@Suite("A large message on long and narrow paths", .enabled(if: SlowTests.areEnabled, "\(SlowTests.reason)"))
 struct LargeLabTests {
   private func lab(storesAndForwards: Bool = false, loss: Double = 0) -> LargeLab {
     var lab = LargeLab(seed: 3)

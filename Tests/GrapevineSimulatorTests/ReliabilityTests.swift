@@ -1,9 +1,11 @@
 import GrapevineCore
+import TestSupport
 import Testing
 
 @testable import GrapevineSimulator
 
-@Suite("Reliability: the promise of the reliable level")
+@Suite(
+  "Reliability: the promise of the reliable level", .enabled(if: SlowTests.areEnabled, "\(SlowTests.reason)"))
 struct ReliabilityTests {
   private func scenario(nodes: Int, loss: Double, seed: UInt64) -> ReliabilityScenario {
     var scenario = ReliabilityScenario()
@@ -94,7 +96,9 @@ private struct Account: Sendable {
   var areGapsSane = true
 }
 
-@Suite("Beyond the horizon: what cannot be repaired is reported")
+@Suite(
+  "Beyond the horizon: what cannot be repaired is reported",
+  .enabled(if: SlowTests.areEnabled, "\(SlowTests.reason)"))
 struct HorizonTests {
   private static let nodes = 12
   private static let messages: UInt64 = 1_500

@@ -2,6 +2,7 @@
 
 import Foundation
 import Grapevine
+import TestBasics
 import Testing
 
 let ownerSeeds: ClosedRange<UInt64> = {
@@ -11,6 +12,7 @@ let ownerSeeds: ClosedRange<UInt64> = {
   return (ends.first ?? 1)...(ends.last ?? 1)
 }()
 
+@Suite(.enabled(if: SlowTests.areEnabled, "\(SlowTests.reason)"))
 struct OwnerCampaignTests {
   private static let second: Nanoseconds = 1_000_000_000
 

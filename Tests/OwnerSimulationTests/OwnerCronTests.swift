@@ -1,8 +1,10 @@
 // The crontab line of Docs/entities-and-jobs.md, in virtual time. OWNER_SEEDS=FIRST-LAST runs other seeds.
 
 import Grapevine
+import TestBasics
 import Testing
 
+@Suite(.enabled(if: SlowTests.areEnabled, "\(SlowTests.reason)"))
 struct OwnerCronTests {
   /// Five hosts with right clocks, of which one may be slow. The seed chooses round trips of 600, 100 or 20 ms.
   private func cluster(_ seed: UInt64) throws -> OwnerWorld {

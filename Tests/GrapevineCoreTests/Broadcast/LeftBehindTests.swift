@@ -1,9 +1,11 @@
 // A sick member among members that leave slow ones behind, as agents with `--redis` do.
 
+import TestBasics
 import Testing
 
 @testable import GrapevineCore
 
+@Suite(.enabled(if: SlowTests.areEnabled, "\(SlowTests.reason)"))
 struct LeftBehindTests {
   enum Fault: CaseIterable { case slow, stuttering, paused }
 

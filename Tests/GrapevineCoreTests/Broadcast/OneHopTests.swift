@@ -5,7 +5,7 @@ import Testing
 
 @testable import GrapevineCore
 
-@Suite("One hop")
+@Suite("One hop", .enabled(if: SlowTests.areEnabled, "\(SlowTests.reason)"))
 struct OneHopTests {
   private let world = World()
 

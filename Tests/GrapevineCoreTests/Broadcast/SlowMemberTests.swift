@@ -1,10 +1,13 @@
 // Members that read or receive more slowly than others send.
 
+import TestBasics
 import Testing
 
 @testable import GrapevineCore
 
-@Suite("Slow members: named, and waited for or left behind")
+@Suite(
+  "Slow members: named, and waited for or left behind",
+  .enabled(if: SlowTests.areEnabled, "\(SlowTests.reason)"))
 struct SlowMemberTests {
   private let world = World()
 

@@ -1,9 +1,11 @@
 // Members that lose datagrams, or that a firewall separates.
 
+import TestBasics
 import Testing
 
 @testable import GrapevineCore
 
+@Suite(.enabled(if: SlowTests.areEnabled, "\(SlowTests.reason)"))
 struct SickMemberTests {
   private let world = World()
 

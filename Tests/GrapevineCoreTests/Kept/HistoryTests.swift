@@ -1,10 +1,11 @@
 // The history that newcomers fetch, and deploys without data directories.
 
+import TestBasics
 import Testing
 
 @testable import GrapevineCore
 
-@Suite("History for newcomers")
+@Suite("History for newcomers", .enabled(if: SlowTests.areEnabled, "\(SlowTests.reason)"))
 struct HistoryTests {
   /// What a member does with history: as an agent by default, with `--history skip`, and with `--redis`.
   enum Use: CaseIterable {

@@ -1,9 +1,11 @@
 // Ordered messages behind a hole, among members that keep messages.
 
+import TestBasics
 import Testing
 
 @testable import GrapevineCore
 
+@Suite(.enabled(if: SlowTests.areEnabled, "\(SlowTests.reason)"))
 struct HoleOrderTests {
   private let world = World()
 

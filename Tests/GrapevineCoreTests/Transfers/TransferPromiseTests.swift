@@ -1,8 +1,11 @@
+import TestBasics
 import Testing
 
 @testable import GrapevineCore
 
-@Suite("Large messages keep the promise of all messages")
+@Suite(
+  "Large messages keep the promise of all messages", .enabled(if: SlowTests.areEnabled, "\(SlowTests.reason)")
+)
 struct TransferPromiseTests {
   /// Three members of which the first and the last meet only through the second.
   private func chain() throws -> (World, [Member]) {

@@ -1,11 +1,12 @@
 // Short lives of a cluster, and whether they would notice a broken rule.
 
+import TestSupport
 import Testing
 
 @testable import GrapevineCore
 @testable import GrapevineSimulator
 
-@Suite("Lives: a cluster stays well")
+@Suite("Lives: a cluster stays well", .enabled(if: SlowTests.areEnabled, "\(SlowTests.reason)"))
 struct LifeCampaignTests {
   private func report(_ seed: UInt64) throws -> LifeReport {
     var life = LifeCampaign(seed: seed, isShort: true)

@@ -1,10 +1,12 @@
 // Many members fail at once.
 
+import TestSupport
 import Testing
 
 @testable import GrapevineCore
 @testable import GrapevineSimulator
 
+@Suite(.enabled(if: SlowTests.areEnabled, "\(SlowTests.reason)"))
 struct MassFailureTests {
   /// Returns the seconds until every member has all verdicts, and nobody on its own side has failed.
   private func seconds(nodes: Int, percent: Int, isCut: Bool, seed: UInt64) throws -> Double {

@@ -1,9 +1,10 @@
+import TestSupport
 import Testing
 
 @testable import GrapevineCore
 @testable import GrapevineSimulator
 
-@Suite("Crashes in small clusters")
+@Suite("Crashes in small clusters", .enabled(if: SlowTests.areEnabled, "\(SlowTests.reason)"))
 struct SmallClusterTests {
   enum Trouble: CaseIterable { case none, pause, partition }
 

@@ -6,7 +6,9 @@ import Testing
 
 @testable import GrapevineSimulator
 
-@Suite("Messages of every length: exactly once or reported")
+@Suite(
+  "Messages of every length: exactly once or reported",
+  .enabled(if: SlowTests.areEnabled, "\(SlowTests.reason)"))
 struct MessageCampaignTests {
   init() { omitBacktraces() }
 

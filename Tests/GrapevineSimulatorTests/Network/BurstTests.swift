@@ -1,9 +1,10 @@
 import GrapevineCore
+import TestSupport
 import Testing
 
 @testable import GrapevineSimulator
 
-@Suite("Many messages at once")
+@Suite("Many messages at once", .enabled(if: SlowTests.areEnabled, "\(SlowTests.reason)"))
 struct BurstTests {
   private static let second: Nanoseconds = 1_000_000_000
 

@@ -6,7 +6,7 @@ import Testing
 
 @testable import GrapevineSimulator
 
-@Suite("Late and lost messages")
+@Suite("Late and lost messages", .enabled(if: SlowTests.areEnabled, "\(SlowTests.reason)"))
 struct LatenessTests {
   init() { omitBacktraces() }
 

@@ -1,9 +1,11 @@
 import GrapevineCore
+import TestSupport
 import Testing
 
 @testable import GrapevineSimulator
 
-@Suite("Order under faults, judged by vector clocks")
+@Suite(
+  "Order under faults, judged by vector clocks", .enabled(if: SlowTests.areEnabled, "\(SlowTests.reason)"))
 struct OrderCampaignTests {
   private func withoutSuccessions(_ seed: UInt64) -> OrderCampaign {
     var campaign = OrderCampaign(seed: seed)

@@ -1,9 +1,10 @@
 import GrapevineCore
+import TestSupport
 import Testing
 
 @testable import GrapevineSimulator
 
-@Suite("Clusters that span oceans")
+@Suite("Clusters that span oceans", .enabled(if: SlowTests.areEnabled, "\(SlowTests.reason)"))
 struct RegionTests {
   private func lab(
     _ trouble: RegionLab.Trouble = .none, bytes: Int = 64, _ nearness: RegionLab.Nearness = .named

@@ -5,7 +5,9 @@ import Testing
 
 @testable import GrapevineSimulator
 
-@Suite("Scenarios of paths: links with a rate, a queue and a delay")
+@Suite(
+  "Scenarios of paths: links with a rate, a queue and a delay",
+  .enabled(if: SlowTests.areEnabled, "\(SlowTests.reason)"))
 struct PathScenarioTests {
   init() { omitBacktraces() }
 

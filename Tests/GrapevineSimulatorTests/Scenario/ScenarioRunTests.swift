@@ -1,9 +1,12 @@
 import GrapevineCore
+import TestSupport
 import Testing
 
 @testable import GrapevineSimulator
 
-@Suite("Scenario runs: steps happen, and what is expected is judged")
+@Suite(
+  "Scenario runs: steps happen, and what is expected is judged",
+  .enabled(if: SlowTests.areEnabled, "\(SlowTests.reason)"))
 struct ScenarioRunTests {
   private func report(_ text: String, seed: UInt64 = 1) throws -> ScenarioReport {
     let scenario = try Scenario(parsing: Array(text.utf8), file: "s.txt")

@@ -1,11 +1,12 @@
 // The campaign of the map of tuples in its short form, and whether it would notice a broken rule.
 
+import TestSupport
 import Testing
 
 @testable import GrapevineCore
 @testable import GrapevineSimulator
 
-@Suite("Tuples: maps converge")
+@Suite("Tuples: maps converge", .enabled(if: SlowTests.areEnabled, "\(SlowTests.reason)"))
 struct TupleCampaignTests {
   private static func reports(
     _ seeds: ClosedRange<UInt64>, isShort: Bool = true, _ ablations: Ablations = []
