@@ -49,7 +49,7 @@ struct BackupEndToEndTests {
     #expect(TuplesEndToEndTests.told(watch, "published", "changed")?["value"]?.text == "1")
     #expect(
       text(try pair.tuples(1, "list")) == "bound\t1\nchanged\t1\nnew\t1\nremoved\t1\nsame\t1\nshort\t1\n")
-    #expect(text(try pair.tuples(1, "restore", file)).hasPrefix("0 tuples were written, 4 as"))
+    #expect(text(try pair.tuples(1, "restore", file)).hasPrefix("0 tuples were written, 4 unchanged"))
     TuplesEndToEndTests.stop(watch)
     pair.end()
   }

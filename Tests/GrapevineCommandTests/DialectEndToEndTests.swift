@@ -102,7 +102,7 @@ struct DialectEndToEndTests {
     lonely.sayNoMore()
     let end = lonely.finish()
     #expect(end.code == 1)
-    #expect(end.error.contains("nobody"))
+    #expect(end.error.contains("no peer is known"))
   }
 
   @Test(
@@ -134,9 +134,11 @@ struct DialectEndToEndTests {
     program.say("0004back\n")
     #expect(member.line(with: "\"delivery\"")?.contains("\"payload\":\"back\"") == true)
     _ = (member.terminate(), program.terminate())
-    for wrong in [["--length-prefix"], ["--dialect", "pittacus", "--length-prefix"]] {
-      let end = try RunningProgram(["agent"] + wrong).finish()
-      #expect(end.code == 64 && end.error.contains("--length-prefix is not supported with"))
+    for (dialect, cause) in [
+      ([], "requires --dialect"), (["--dialect", "pittacus"], "is not supported with"),
+    ] {
+      let end = try RunningProgram(["agent", "--length-prefix"] + dialect).finish()
+      #expect(end.code == 64 && end.error.contains("--length-prefix " + cause))
     }
   }
 

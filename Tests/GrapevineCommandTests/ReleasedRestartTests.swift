@@ -27,12 +27,18 @@ struct ReleasedRestartTests {
     try #require(agent.connects())
     let sender = try WatchedAgent(join: try agent.address(), control: copy.file("sender.sock"))
     try #require(sender.connects())
-    for topic in ["jobs", "other", "orders é"] {
+    let topics = ["jobs", "other", "orders é"]
+    for topic in topics {
       let send = ["send", "--agent", copy.file("sender.sock"), "--topic", topic, "--order", "causal", "text"]
       #expect(try RunningProgram(send).finish().code == 0)
     }
+    // This message has no topic, and is delivered after the three above.
+    let last = ["send", "--agent", copy.file("sender.sock"), "--order", "causal", "last"]
+    try #require(RunningProgram(last).finish().code == 0)
+    try #require(agent.wait { $0.contains { $0["payload"]?.text == "last" } })
     // A listener that starts later finds the messages only if the agent was subscribed when they arrived.
-    let listener = try WatchedAgent(running: ["listen", "--json", "--from", "start", "--agent", socket])
+    let listener = try WatchedAgent(
+      running: ["listen", "--json", "--from", "start", "--agent", socket] + topics.map { "--topic=" + $0 })
     #expect(listener.wait { $0.compactMap { $0["topic"]?.text } == ["jobs", "orders é"] })
     withExtendedLifetime((agent, sender)) {}
   }

@@ -160,7 +160,7 @@ struct UnixStreamTests {
       let error = #expect(throws: TransportError.self) { try StreamTransport(directory: path) }
       return error?.description ?? ""
     }
-    #expect(reason(place.directory + "/a/b").contains("cannot be made"))
+    #expect(reason(place.directory + "/a/b").contains("cannot be created"))
     close(open("\(place.directory)/file", O_CREAT | O_RDWR, 0o600))
     #expect(reason(place.directory + "/file").contains("no directory"))
     // One byte too long, and just short enough, by a link.

@@ -40,7 +40,7 @@ struct Readiness: Sendable, Equatable {
         let line: [UInt8] = try ControlConnection(path: path, request: "health").next(within: 2_000) ?? []
         if (try? JSONReader.read(line[...])).map(HealthCommand.isReady) == true { return }
         throw ControlFailure(
-          "the agent at \(path) was not ready within --wait-ready: see its log for the reason")
+          "the agent at \(path) is not ready after --wait-ready: see its log for the reason")
       } catch {
         guard MonotonicClock.now() < end else { throw error }
       }

@@ -11,7 +11,7 @@ extension BroadcastError: CustomStringConvertible {
     case .empty: "there is nothing to send: a transfer needs at least one byte"
     case .notConnected: "the node is not a member of a cluster: join first"
     case .unordered: "best-effort messages cannot be ordered: use the reliable level, or omit the order"
-    case .topicTooLong: "the topic is too long: the limit is 255 bytes"
+    case .topicTooLong: "the topic is too long: it may be at most 255 bytes"
     }
   }
 }
@@ -60,8 +60,8 @@ extension TupleError: CustomStringConvertible {
   /// The cause and the remedy.
   public var description: String {
     switch self {
-    case .keyTooLong(let limit): "the key is too long: the limit is \(limit) bytes"
-    case .valueTooLong(let limit): "the value is too long: the limit is \(limit) bytes"
+    case .keyTooLong(let limit): "the key is too long: it may be at most \(limit) bytes"
+    case .valueTooLong(let limit): "the value is too long: it may be at most \(limit) bytes"
     case .lifetimeOutOfRange: "the lifetime must be from 1 ms to 10 years"
     case .full: "the map of tuples is full: remove some tuples, or raise the limits on all members"
     case .wouldBlock: "neighbours cannot keep up with the writes: try again later"

@@ -114,12 +114,12 @@ extension MetricHelp {
     parity_received Parity fragments received for forward error correction of large messages.
     links_up Links to neighbours that were established.
     links_down Links to neighbours that were closed or lost, for any reason. A steady rise without membership changes suggests an unstable network.
-    unread Messages dropped because the application has never read any.
-    missed Messages that the application missed because it had stopped reading; events() reports which.
-    undecodable Typed messages with a value that could not be decoded.
-    events_lost Events that a reader of events() or members, or the logger, lost by falling behind.
-    snapshots_written Times the members were written to the data directory.
-    snapshot_failures Times the members could not be written; each is retried.
+    unread The number of messages dropped because your program had never started to read messages.
+    missed The number of messages that your program missed because it had stopped reading. events() reports which messages were missed.
+    undecodable The number of typed messages that could not be decoded.
+    events_lost The number of events dropped because the logger, or a reader of events() or members, fell behind.
+    snapshots_written How often the node saved the member list to the data directory.
+    snapshot_failures How often saving the member list failed. The node retries after each failure.
     tuple_store_written Records written, and forgotten ones.
     tuple_store_batches Batches of changes committed to the store.
     tuple_store_failures Failed attempts to write a batch; each is retried. A rise means that the disk is full or failing.

@@ -45,7 +45,7 @@ struct UnixDirectory: Sendable {
     if mayMake, mkdir(path, 0o700) != 0, errno != EEXIST {
       let error = errno
       guard access(path, F_OK) == 0 else {
-        throw refuse("it is not there and cannot be made: \(SystemCalls.text(ofError: error))")
+        throw refuse("it does not exist and cannot be created: \(SystemCalls.text(ofError: error))")
       }
     }
     var status = stat()

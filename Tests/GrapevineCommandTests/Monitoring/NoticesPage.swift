@@ -93,6 +93,8 @@ struct NoticesPage {
     `GossipNode.notices`, where each `Notice` has a `kind` and a `description`. In scripts and programs, match the kind, because
     the wording of a message can change between releases.
 
+    Two further kinds come from the agent and not from its node: `commandsSkipped` and `linesDropped`. [Agent](agent.md) explains both.
+
     Below, `member`, `name`, `amount` and `count` are properties of `Notice`. In JSON, `amount` is called `seconds`, and `count`
     appears only in the text.
 

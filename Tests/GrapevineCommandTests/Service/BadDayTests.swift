@@ -152,9 +152,9 @@ struct BadDayTests {
       set -e; cd \(directory.path); mkdir data; mount -t tmpfs -o size=1m,mode=700 none data
       "$0" agent --bind 127.0.0.1:0 --data data --control none --join "$1" --history handle --on 'message=sleep 1' \\
         >/dev/null 2>log & agent=$!
-      for attempt in $(seq 600); do grep -q 'are not kept' log && break; sleep 0.1; done
+      for attempt in $(seq 600); do grep -q 'could not be saved' log && break; sleep 0.1; done
       kill $agent; wait $agent || true
-      grep -c 'are not kept' log
+      grep -c 'could not be saved' log
       "$0" agent --bind 127.0.0.1:0 --data data --control none --join "$1" --exit-at-end </dev/null >/dev/null
       """
     let sender = try WatchedAgent()

@@ -90,12 +90,12 @@ struct PackageTests {
     return plan.split(separator: "\n").filter { $0.contains("Scripts/need") }.joined(separator: " ")
   }
 
-  @Test("a target of make installs only the libraries that it needs", arguments: ["run", "test"])
+  @Test("a target of make installs only the libraries that it needs", arguments: ["run", "test", "test-all"])
   func libraries(target: String) throws {
     let needs = try needs(target)
     #expect(needs.contains("libsodium-dev"))
     for library in ["libmicrohttpd-dev", "libzmq3-dev", "libczmq4", "chromium", "clojure"] {
-      #expect(needs.contains(library) == (target == "test"), "\(library)")
+      #expect(needs.contains(library) == (target == "test-all"), "\(library)")
     }
   }
 

@@ -275,7 +275,8 @@ struct WebEndToEndTests {
   {
     for command in [["agent"], ["agent", "--check"], ["web"], ["demo"]] {
       let end = try RunningProgram(command + ["--http", address]).finish()
-      #expect(end.code == 64 && end.error.contains("--http is "), "\(command): \(end)")
+      let cause = address.hasSuffix(":7980") ? "--http \(address) is reachable" : "--http is \"\(address)\""
+      #expect(end.code == 64 && end.error.contains(cause), "\(command): \(end)")
       // A demo has no such option.
       let hasAdvice = end.error.contains("--http-token")
       #expect(hasAdvice == (address.hasSuffix(":7980") && command != ["demo"]), "\(command): \(end)")
