@@ -15,7 +15,7 @@ from pathlib import Path
 
 import grapevine
 
-# Times count rounds of a second, and stand still while the mirror is stale. All are chosen here.
+# Times count rounds of a second, and stand still while the mirror is stale.
 TOGETHER: int = 10  # Agents that vanish within this time have vanished together.
 OUTAGE: int = 60  # The time for those agents to return.
 RECOVERY: int = 5  # The time for holders to write again, after the local agent has returned.

@@ -21,12 +21,20 @@ import Testing
       var page: String = try Self.introduction + markdown(of: help("--man"))
       for name in try help("--commands").split(separator: "\n").map(String.init) {
         page += try "\n## grapevine \(name)\n" + markdown(of: help("--man", name))
+        if Self.separatePrograms.contains(name) {
+          page += try "\n```text\n\(output(of: [name, "--help"]))```\n"
+        }
       }
       try GeneratedPage.check(page, isAt: "Docs/commands.md")
     }
 
-    private func help(_ arguments: String...) throws -> String {
-      let (output, error, code) = try RunningProgram(["help"] + arguments).finish()
+    /// Commands whose options only their own programs know.
+    private static let separatePrograms: Set<String> = ["zgossip", "simulate", "bench"]
+
+    private func help(_ arguments: String...) throws -> String { try output(of: ["help"] + arguments) }
+
+    private func output(of arguments: [String]) throws -> String {
+      let (output, error, code) = try RunningProgram(arguments).finish()
       try #require(code == 0, "\(error)")
       return output
     }

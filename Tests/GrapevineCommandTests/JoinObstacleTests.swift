@@ -14,7 +14,7 @@ struct JoinObstacleTests {
 
   @Test func `an agent that goes on trying says within seconds that nobody answers`() throws {
     let waiting = try RunningProgram(["agent", "--bind", "127.0.0.1:0", "--join", "127.0.0.1:9"])
-    let told = waiting.line(with: "no contact has answered yet", of: waiting.error)
+    let told = waiting.line(with: "no seed has responded yet", of: waiting.error)
     #expect(told?.contains("(127.0.0.1:9): nobody listens there") == true)
     _ = waiting.terminate()
   }

@@ -26,7 +26,7 @@ package struct JoinDiagnosis: Sendable {
 
   /// The warning while joining continues.
   package static func text(_ cause: String, at contacts: [String]) -> String {
-    "no contact has answered yet (\(contacts.joined(separator: ", "))): \(cause)"
+    "no seed has responded yet (\(contacts.joined(separator: ", "))): \(cause)"
   }
 
   /// Why none of the contacts answers: a cause of this machine, or else of theirs; nil when nothing is known.
@@ -52,7 +52,7 @@ package struct JoinDiagnosis: Sendable {
       "something listens there, but does not answer as a member: check the port, and that both have the same "
         + "\(cluster) and \(keys)"
     case (_, PortProbe.refused) where own == .streams:
-      "nobody takes connections there: check the port, and that the \(member) runs with \(tcp)"
+      "TCP connections are refused: check the port, and that the \(member) runs with \(tcp)"
     case (PortProbe.refused, _) where probe.endpoint.isLoopback:
       "nobody listens there: start that \(member) first, or check the port"
     case (PortProbe.refused, _):
@@ -61,9 +61,9 @@ package struct JoinDiagnosis: Sendable {
       "the machine is there, but no \(member) answers: it may not run, a firewall may block UDP, which \(auto) of "
         + "both \(member)s gets around, or it has another \(cluster) or other \(keys)"
     case (.error(let error), _), (_, .error(let error)):
-      "there is no way to it: \(SystemCalls.text(ofError: error))"
+      "the address is unreachable: \(SystemCalls.text(ofError: error))"
     default:
-      "nothing comes back: the machine is off, the address is wrong, or a firewall drops everything"
+      "there is no response: the machine is off, the address is wrong, or a firewall drops everything"
     }
   }
 

@@ -22,7 +22,7 @@ extension Event: CustomStringConvertible {
       "neighbour up: \(who(member, endpoint))"
     case .neighbourDown(let member, let endpoint, let loss):
       "neighbour down: \(who(member, endpoint)) (\(loss.words))"
-    case .joinFailed: "joining failed: no seed accepted this member"
+    case .joinFailed: "joining failed: no contact let this node in"
     case .versionMismatch(let endpoint):
       "\(endpoint.text) speaks another version of the protocol"
     case .gap(let origin, let first, let last, let missing):
@@ -36,7 +36,7 @@ extension Event: CustomStringConvertible {
     case .member(let change, _, let run, let endpoint):
       "member \(change): \(who(run, endpoint))"
     case .nameConflict(let endpoint):
-      "name conflict: the member at \(endpoint.text) has the same name as this member"
+      "name conflict: the member at \(endpoint.text) has this one's name"
     }
   }
 
@@ -65,9 +65,9 @@ extension LinkLoss {
   fileprivate var words: String {
     switch self {
     case .timedOut: "timed out"
-    case .closedByPeer: "closed by the neighbour"
+    case .closedByPeer: "said goodbye"
     case .closedHere: "closed here"
-    case .replaced: "restarted"
+    case .replaced: "started anew"
     }
   }
 }

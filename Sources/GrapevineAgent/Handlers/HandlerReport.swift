@@ -52,7 +52,7 @@ struct HandlerReport: Sendable {
     case .end(let end):
       "on \(handler): \(end.fault ?? "done") after \(Fixed.text(Double(end.time) / 1e9, decimals: 2)) s"
     case .missed(let count, let reason):
-      "on \(handler): \(counted(count, "event")) \(count == 1 ? "was" : "were") dropped: \(reason.rawValue)"
+      "on \(handler): \(counted(count, "event")) \(count == 1 ? "was" : "were") not handled: \(reason.rawValue)"
     case .skipped(let count):
       "on \(handler): the command was skipped for \(counted(count, "message")) sent while the agent "
         + "was restarting. With --on-missed run, it runs for such messages"

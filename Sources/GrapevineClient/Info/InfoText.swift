@@ -37,7 +37,7 @@ enum InfoText {
       "slow",
       names(info["slow"]).map { "\($0): publishers are slowed by back pressure; see --leave-slow-after" })
     add(
-      "lagging",
+      "left behind",
       names(info["leftBehind"]).map {
         "\($0): too slow, and no longer waited for, so messages arrive late there or are lost"
       })

@@ -14,8 +14,8 @@ package enum TagsCommand {
       Operand(name: "TAG", help: "KEY=VALUE to set, KEY to remove", isRepeated: true),
     ],
     notes: """
-      With --data, the changes survive a restart, unless you restart the agent with different --tag
-      options.
+      With --data, the changes survive a restart. If you then add, change or remove the --tag option
+      for a key, the option decides that key's value.
       """,
     exitCodes: [
       (ExitCode.success, "success; the agent's tags were printed"),

@@ -71,7 +71,7 @@ struct TopLook {
       if !line.parts.isEmpty { line.parts.append(.init(text: ", ")) }
       line.parts.append(.init(text: "\(count) \(status)", style: TopStyle(status: status)))
     }
-    for (key, words) in [("slow", "slow"), ("leftBehind", "lagging")] {
+    for (key, words) in [("slow", "slow"), ("leftBehind", "left behind")] {
       guard let names = InfoText.names(state[key]) else { continue }
       line.parts += [
         .init(text: ", "), .init(text: Terminal.printable("\(words): \(names)"), style: .warning),

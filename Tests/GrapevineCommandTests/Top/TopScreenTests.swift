@@ -75,7 +75,7 @@ struct TopScreenTests {
     let line = #"{"name":"a","counts":{"alive":3},"slow":["b\u001b"],"leftBehind":["c"]}"#
     let state = try JSONReader.read(Array(line.utf8)[...])
     let look = TopLook(state: state, members: [], counters: .null, before: nil)
-    #expect(TopScreen.plain(look)[1].hasPrefix(#"3 alive, slow: b\x1b, lagging: c"#))
+    #expect(TopScreen.plain(look)[1].hasPrefix(#"3 alive, slow: b\x1b, left behind: c"#))
     let info = InfoText.state(state, [], now: 0)
     #expect(
       info.contains(#"b\x1b: publishers are slowed by back pressure; see --leave-slow-after"#)

@@ -54,7 +54,7 @@ struct LogTests {
     let log = CollectedLog()
     let node = try await GossipNode(
       .init(bind: "127.0.0.1:0", contacts: ["127.0.0.1:9"], joinTimeout: .seconds(600), logger: log.logger))
-    let cause = "no contact has answered yet (127.0.0.1:9): nobody listens there: start that node first"
+    let cause = "no seed has responded yet (127.0.0.1:9): nobody listens there: start that node first"
     try await node.run { _ = await eventually { log.first(cause) != nil } }
     #expect(log.first(cause)?.level == .warning)
   }
