@@ -6,7 +6,7 @@ TEST_OPTIONS ?=
 RUNS ?= 500000
 SHORT_RUNS ?= 20000
 
-# The modules of `make test`. They start no other software, and link only against SECURITY_PACKAGES.
+# The modules of `make test`. They link only against SECURITY_PACKAGES.
 LIBRARY_TESTS := GrapevineCoreTests GrapevineTransportTests GrapevineTests GrapevineSecurityTests \
   PittacusTests GossipPythonTests ClojureGossipTests ZGossipTests
 OTHER_TESTS := $(filter-out $(LIBRARY_TESTS),$(notdir $(wildcard Tests/*Tests)))
