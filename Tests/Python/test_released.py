@@ -136,7 +136,9 @@ def test_new_holders_continue_through_a_restart_and_an_upgrade_of_a_released_age
     kept: list[Holder] = [Holder(bed, agent, kind, kind) for kind in KINDS]
     replaced: list[Holder] = [Holder(bed, agent, kind, f"other/{kind}") for kind in KINDS]
     for holder in replaced:
-        agent.request(f"tuple-put {holder.key} 2", b"up")
+        version: str = agent.request(f"tuple-put {holder.key} 2", b"up")["version"]
+        # The agent has no data directory, so a kill loses a write that no other member has received.
+        until(lambda: witness.ask(f"tuple-get {holder.key}")[0].get("version") == version)
     for program in str(release.program), bed.program:
         agent.stop(number)
         agent.program = program
