@@ -102,7 +102,7 @@ struct DialectEndToEndTests {
     lonely.sayNoMore()
     let end = lonely.finish()
     #expect(end.code == 1)
-    #expect(end.error.contains("no peer is known"))
+    #expect(end.error.contains("no peer"))
   }
 
   @Test(

@@ -342,9 +342,8 @@ def test_an_exclusion_names_a_machine_that_is_off_which_then_returns_without_the
         ).splitlines():
             assert [machine.as_agent(line)[0] for machine in good] == [0, 0]
         lost.run("grapevine tuples put foreign 1")
-        assert (
-            off.name in good[0].attempt("grapevine keys list --all")[1].split("are offline")[-1].splitlines()[0]
-        )
+        listed = good[0].attempt("grapevine keys list --all")[1]
+        assert off.name in listed.split("are offline")[-1].splitlines()[0]
         mend_keys(off, good[0])
         off.run("systemctl start grapevine")
         write([*good, off], secret="1")

@@ -90,7 +90,7 @@ actor DialectAgent<Engine: DialectEngine & SendableMetatype & ~Copyable>: Dialec
     let lost = await node.confirm()
     if lost > 0, !isEnding {
       refuse(
-        "nobody acknowledged \(lost == 1 ? "a line" : "\(lost) lines") in time: perhaps nobody has \(lost == 1 ? "it" : "them")"
+        "no peer acknowledged \(lost == 1 ? "a line" : "\(lost) lines") in time: \(lost == 1 ? "it" : "they") may be lost"
       )
     }
     return lost + refusedCount == 0 ? ExitCode.success : ExitCode.failure
