@@ -17,10 +17,11 @@ TEST_PACKAGES = chromium clojure git iproute2 libdata-json-clojure libc-ares2 li
   gunicorn mypy python3-cbor2 python3-gevent python3-pytest python3-uvicorn python3-werkzeug \
   curl redis-tools sqlite3 tzdata $(if $(filter 0,$(shell id -u)),nftables)
 
-# With ONLY, the tools are installed if the chosen modules have tests that can be skipped for the lack of one. The programs of
-# libpittacus run with the tests of Pittacus.
+# With ONLY, the tools are installed if a chosen module outside the library has a test that skips itself without a tool.
+# The programs of libpittacus run with the tests of Pittacus.
 TESTED := $(if $(ONLY),$(shell Scripts/test-names --modules '$(subst ','\'',$(value ONLY))'))
-TESTS_TOOLS := $(if $(ONLY),$(if $(TESTED),$(shell grep -rl '\.enabled[^a-z]' $(TESTED:%=Tests/%))),all)
+TESTS_TOOLS := $(if $(ONLY),$(strip $(foreach module,$(filter $(OTHER_TESTS),$(TESTED)),\
+  $(shell grep -rh '\.enabled[^a-z]' Tests/$(module) | grep -qv SlowTests && echo $(module)))),all)
 TESTS_LIBRARY := $(and $(LINUX),$(if $(ONLY),$(filter PittacusTests,$(TESTED)),all))
 
 test: $(if $(ONLY),test-all,test-library)  ## Test: Run the tests of the library (ONLY=pattern: any tests that match)

@@ -78,6 +78,11 @@ import Testing
       #expect(packages.sorted() == ["g++", "libc6-dev", "libsodium-dev", "libssl-dev"])
     }
 
+    @Test(arguments: [("^GrapevineCoreTests", false), ("OwnerCronTests", false), ("BrowserTests", true)])
+    func `ONLY installs tools only for modules that start them`(pattern: String, installs: Bool) throws {
+      #expect(try plan("test-programs ONLY=\(pattern)").contains("chromium") == installs)
+    }
+
     @Test func `make help lists a few targets, and all of them exist`() throws {
       let listed = try shop.run(#"make -s -C "$scripts/.." help"#).output.matches(of: #/(?m)^  make /#)
       let makefile = try #require(TidyTests.files.first { $0.path == "Makefile" }).text

@@ -85,7 +85,8 @@ struct PackageTests {
 
   /// The packages that `make` gets for a target.
   private func needs(_ arguments: String...) throws -> String {
-    let line = ["-C", Repository.root.path, "make", "--dry-run"] + arguments
+    // The `ONLY` of the `make` that runs this test must not reach this `make`.
+    let line = ["-u", "ONLY", "-u", "MAKEFLAGS", "-C", Repository.root.path, "make", "--dry-run"] + arguments
     let plan = try RunningProgram(line, program: URL(filePath: "/usr/bin/env")).finish().output
     return plan.split(separator: "\n").filter { $0.contains("Scripts/need") }.joined(separator: " ")
   }
