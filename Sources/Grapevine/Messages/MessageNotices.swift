@@ -3,8 +3,7 @@
 import GrapevineCore
 
 extension Notice.Kind {
-  /// A loop over a `Topic` ended because the node could not subscribe. `name` contains the topic and the
-  /// cause.
+  /// A loop over a topic ended because the node could not subscribe. `name` contains the topic and the cause.
   ///
   /// Fix the cause that the message names. For example, shorten the topic to 255 bytes, or unsubscribe from
   /// unused topics.

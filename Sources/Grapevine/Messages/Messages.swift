@@ -85,8 +85,7 @@ public struct TypedMessages<Value: GossipMessage>: AsyncSequence, Sendable {
   let inbox: Inbox
   /// The topic of the messages; nil for those of any topic and of none.
   var topic: String?
-  /// The topic to which a loop subscribes with its first call.
-  var subscription: Topic?
+  var subscription: LoopSubscription?
 
   /// Creates an iterator. From now on, the node queues messages of this type for it.
   public func makeAsyncIterator() -> Iterator { Iterator(inbox, topic, subscription) }
@@ -94,10 +93,10 @@ public struct TypedMessages<Value: GossipMessage>: AsyncSequence, Sendable {
   /// Waits for messages, and decodes them in the caller's task.
   public struct Iterator: AsyncIteratorProtocol {
     @usableFromInline let reading: ClaimedReading
-    @usableFromInline var unsubscribed: Topic?
+    @usableFromInline var unconfirmed: LoopSubscription?
 
-    init(_ inbox: Inbox, _ topic: String?, _ subscription: Topic?) {
-      unsubscribed = subscription
+    init(_ inbox: Inbox, _ topic: String?, _ subscription: LoopSubscription?) {
+      unconfirmed = subscription
       reading = ClaimedReading(inbox, Claim(tag: Array(Value.tag.utf8), topic: topic.map { Array($0.utf8) }))
       inbox.types.didUse(Value.self)
     }
@@ -111,9 +110,9 @@ public struct TypedMessages<Value: GossipMessage>: AsyncSequence, Sendable {
     /// Returns the next message; nil at the end of the sequence or when the task is cancelled.
     @inlinable
     public mutating func next(isolation: isolated (any Actor)?) async -> Element? {
-      if let topic = unsubscribed {
-        guard await topic.trySubscribing() else { return nil }
-        unsubscribed = nil
+      if let subscription = unconfirmed {
+        guard await subscription.confirm() else { return nil }
+        unconfirmed = nil
       }
       if let message = takeMessage() { return message }
       return await nextMessage()

@@ -12,10 +12,7 @@ extension GossipNode {
   /// - Parameter topic: The topic, 1 to 255 bytes of UTF-8. Publishers must use exactly the same bytes.
   /// - Throws: `TopicError` if the node cannot subscribe. Its subscriptions are then unchanged.
   public func subscribe(_ topic: String) throws(TopicError) {
-    try Array(topic.utf8).withUnsafeBufferPointer { bytes throws(TopicError) in
-      try client.driver.node.subscribe(UnsafeRawBufferPointer(bytes))
-    }
-    client.driver.didSubscribe(to: Array(topic.utf8))
+    try client.driver.subscribe(topic)
   }
 
   /// Unsubscribes from a topic. You can still read the messages that were already delivered.
@@ -23,19 +20,29 @@ extension GossipNode {
     Array(topic.utf8).withUnsafeBufferPointer { client.driver.node.unsubscribe(UnsafeRawBufferPointer($0)) }
   }
 
-  /// Returns the messages of one topic. It only filters, so call ``subscribe(_:)`` too.
+  /// Subscribes to a topic, and returns its messages.
+  ///
+  /// The subscription remains after your loop exits, until you call ``unsubscribe(_:)``. For many short-lived
+  /// topics, use ``subscription(_:includesOwn:)`` instead. If subscribing fails, the loop finishes and the
+  /// node reports the notice `topicRefused`. To catch the error instead, call ``subscribe(_:)`` first.
   ///
   /// While an iterator exists, the topic's messages do not appear in `messages`. Typed messages are not
   /// decoded: their payload includes the tag.
+  ///
+  /// - Parameter topic: The topic, or an empty string for the messages without a topic.
   public nonisolated func messages(topic: String) -> TopicMessages {
-    TopicMessages(inbox: client.inbox, topic: topic)
+    TopicMessages(inbox: client.inbox, topic: topic, subscription: loopSubscription(unlessEmpty: topic))
   }
 
-  /// Returns the messages of one type in one topic, decoded. It only filters, so call ``subscribe(_:)`` too.
+  /// Subscribes to a topic like ``messages(topic:)``, and returns its messages of one type, decoded.
   public nonisolated func messages<Value: GossipMessage>(
     of _: Value.Type, topic: String
   ) -> TypedMessages<Value> {
-    TypedMessages(inbox: client.inbox, topic: topic)
+    TypedMessages(inbox: client.inbox, topic: topic, subscription: loopSubscription(unlessEmpty: topic))
+  }
+
+  private nonisolated func loopSubscription(unlessEmpty topic: String) -> LoopSubscription? {
+    topic.isEmpty ? nil : LoopSubscription(to: topic, on: self)
   }
 
   /// Returns a handle to publish and subscribe to a topic. `order` applies to the messages that you publish
@@ -70,28 +77,23 @@ public struct Topic: Sendable {
   /// Unsubscribes from the topic.
   public func unsubscribe() async { await node.unsubscribe(name) }
 
-  /// The topic's messages; see `GossipNode.messages(topic:)`.
+  /// Subscribes to the topic, and returns its messages; see ``GossipNode/messages(topic:)``.
   public var messages: TopicMessages { node.messages(topic: name) }
 
-  /// Returns the topic's messages of one type, decoded. Iterating over them subscribes to the topic.
+  /// Subscribes to the topic, and returns its messages of one type, decoded.
   public func messages<Value: GossipMessage>(of type: Value.Type) -> TypedMessages<Value> {
-    TypedMessages(inbox: node.client.inbox, topic: name, subscription: self)
+    TypedMessages(inbox: node.client.inbox, topic: name, subscription: LoopSubscription(to: name, on: node))
   }
 }
 
 extension Topic: AsyncSequence {
-  /// Creates an iterator over ``messages`` that subscribes to the topic when you request the first message.
-  ///
-  /// Unlike ``GossipNode/subscription(_:includesOwn:)``, the subscription remains after the loop exits. If
-  /// subscribing fails, the loop finishes and the node reports a notice. To catch the error instead, call
-  /// ``subscribe()`` first.
+  /// Subscribes to the topic, and creates an iterator over its messages; see ``GossipNode/messages(topic:)``.
   public func makeAsyncIterator() -> Iterator {
-    Iterator(unsubscribed: self, messages: messages.makeAsyncIterator())
+    Iterator(messages: TopicMessages.Iterator(node.client.inbox, name, LoopSubscription(to: name, on: node)))
   }
 
-  /// Subscribes, and then waits for messages.
+  /// Waits for messages.
   public struct Iterator: AsyncIteratorProtocol {
-    fileprivate var unsubscribed: Topic?
     @usableFromInline var messages: TopicMessages.Iterator
 
     /// Returns the next message; nil at the end of the sequence or when the task is cancelled.
@@ -101,28 +103,8 @@ extension Topic: AsyncSequence {
     /// Returns the next message; nil at the end of the sequence or when the task is cancelled.
     @inlinable
     public mutating func next(isolation: isolated (any Actor)?) async -> TopicMessages.Element? {
-      if !isSubscribed, await !subscribe() { return nil }
-      if let message = messages.reading.takeMessage() { return message }
-      return await messages.reading.nextMessage()
+      await messages.next(isolation: isolation)
     }
-
-    @usableFromInline var isSubscribed: Bool { unsubscribed == nil }
-
-    @usableFromInline
-    nonisolated(nonsending) mutating func subscribe() async -> Bool {
-      if await unsubscribed?.trySubscribing() == true { unsubscribed = nil }
-      return isSubscribed
-    }
-  }
-
-  /// Subscribes, or reports why it cannot.
-  @usableFromInline
-  func trySubscribing() async -> Bool {
-    do { try await subscribe() } catch {
-      node.client.notices.send(Notice(.topicRefused, name: "\"\(name.prefix(80))\": \(error)"))
-      return false
-    }
-    return true
   }
 }
 
@@ -175,15 +157,18 @@ public struct TopicMessages: AsyncSequence, Sendable {
 
   let inbox: Inbox
   let topic: String
+  let subscription: LoopSubscription?
 
   /// Creates an iterator. From now on, the node queues the topic's messages for it.
-  public func makeAsyncIterator() -> Iterator { Iterator(inbox, topic) }
+  public func makeAsyncIterator() -> Iterator { Iterator(inbox, topic, subscription) }
 
   /// Waits for messages.
   public struct Iterator: AsyncIteratorProtocol {
     @usableFromInline let reading: ClaimedReading
+    @usableFromInline var unconfirmed: LoopSubscription?
 
-    init(_ inbox: Inbox, _ topic: String) {
+    init(_ inbox: Inbox, _ topic: String, _ subscription: LoopSubscription?) {
+      unconfirmed = subscription
       reading = ClaimedReading(inbox, Claim(topic: Array(topic.utf8)))
     }
 
@@ -196,6 +181,10 @@ public struct TopicMessages: AsyncSequence, Sendable {
     /// Returns the next message; nil at the end of the sequence or when the task is cancelled.
     @inlinable
     public mutating func next(isolation: isolated (any Actor)?) async -> Element? {
+      if let subscription = unconfirmed {
+        guard await subscription.confirm() else { return nil }
+        unconfirmed = nil
+      }
       if let message = reading.takeMessage() { return message }
       return await reading.nextMessage()
     }
@@ -219,14 +208,19 @@ extension DrivenNode {
   ///
   /// - Throws: `TopicError` if the node cannot subscribe. Its subscriptions are then unchanged.
   public func subscribe(_ topic: String) throws(TopicError) {
-    try Array(topic.utf8).withUnsafeBufferPointer { bytes throws(TopicError) in
-      try driver.node.subscribe(UnsafeRawBufferPointer(bytes))
-    }
-    driver.didSubscribe(to: Array(topic.utf8))
+    try driver.subscribe(topic)
   }
 
   /// Unsubscribes from a topic.
   public func unsubscribe(_ topic: String) {
     Array(topic.utf8).withUnsafeBufferPointer { driver.node.unsubscribe(UnsafeRawBufferPointer($0)) }
+  }
+}
+
+extension NodeDriver {
+  func subscribe(_ topic: String) throws(TopicError) {
+    let bytes: [UInt8] = Array(topic.utf8)
+    try bytes.withRawBytes { topic throws(TopicError) in try node.subscribe(topic) }
+    didSubscribe(to: bytes)
   }
 }

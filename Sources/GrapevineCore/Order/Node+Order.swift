@@ -22,6 +22,9 @@ extension Node {
     try order.topics.retain(topic, isPrefix: isPrefix)
   }
 
+  /// Returns whether any subscription covers a topic.
+  package func isSubscribed(to topic: UnsafeRawBufferPointer) -> Bool { order.topics.contains(topic) }
+
   /// Ends a subscription of `retainTopic`.
   package mutating func releaseTopic(_ topic: UnsafeRawBufferPointer, isPrefix: Bool) {
     order.topics.release(topic, isPrefix: isPrefix)
