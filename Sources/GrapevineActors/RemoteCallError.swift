@@ -1,6 +1,7 @@
 // The errors of remote calls.
 
 public import Distributed
+import Grapevine
 
 /// A remote call has failed, for another reason than a `Codable` error of its function.
 public struct RemoteCallError: DistributedActorSystemError, Equatable, CustomStringConvertible {
@@ -118,7 +119,7 @@ public struct RemoteCallError: DistributedActorSystemError, Equatable, CustomStr
     case .thrown: "the function has thrown an error"
     case .timedOut: "no reply came in time: retry if that is harmless, or raise the timeout"
     case .memberGone: "the actor's member has failed, left or restarted: look up another actor"
-    case .notConnected: "the node has not joined a cluster, or has left it"
+    case .notConnected: notConnectedText
     }
   }
 }

@@ -179,6 +179,16 @@ struct EntityDelayTests {
     try await running
   }
 
+  @Test func `a call to an entity before the join and after leave names the remedy`() async throws {
+    var configuration = Pair.patient
+    configuration.callTimeout = .milliseconds(50)
+    let node = try await GossipNode(on: MemoryNetwork())
+    let sleepers = try await host(on: GossipActorSystem(node, configuration: configuration), .patient)
+    #expect(await failure { try await sleepers["a"].ping() }?.reason == .notConnected)
+    await node.leave()
+    #expect(await failure { try await sleepers["a"].ping() }?.reason == .notConnected)
+  }
+
   @Test func `a host that is cut off cancels its calls, its work and its stops`()
     async throws
   {

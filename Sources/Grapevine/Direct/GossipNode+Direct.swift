@@ -55,8 +55,8 @@ extension GossipNode {
   ///   sender has since left, failed or restarted.
   public nonisolated(nonsending) func send(_ content: some MessageContent, to sender: MemberID) async throws {
     let member = try await acquainted(with: []) {
-      guard let member = await members.member(sender) else { throw DirectError.unknownMember }
-      return member
+      if let member = await members.member(sender) { return member }
+      throw await lifecycle == .connected ? DirectError.unknownMember : DirectError.notConnected
     }
     try await send(content, to: member.id)
   }

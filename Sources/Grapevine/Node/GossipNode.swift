@@ -10,6 +10,10 @@ import Synchronization
 /// share ``tuples`` (key-value pairs). Call ``leave()`` before your program exits, so that queued messages
 /// are sent. In a server, ``run()`` joins the cluster, and leaves it when its task is cancelled.
 ///
+/// Before the node joins, you can subscribe, offer roles and write tuples. Sending throws an error, and loops
+/// over messages wait for the join. If the node has not begun to join 5 s after you created it, it reports
+/// the notice `notJoined`.
+///
 /// The node runs on its own thread, which is also this actor's executor. The thread and its file descriptors
 /// are freed when the node leaves, or when you release the last reference to it.
 ///
@@ -237,6 +241,7 @@ extension GossipNode {
   /// Waits until the node has received the cluster's member list and tuples.
   ///
   /// Reads return partial results until then, so call this method after `join` and before you serve requests.
+  /// If the node has not joined yet, the method waits until another task has called `join` or `run()`.
   ///
   /// ```swift
   /// try await node.join(["10.0.0.1:7946"])
@@ -349,14 +354,14 @@ extension GossipNode {
     await drain()
     client.warnOfLastTuples()
     await withCheckedContinuation { client.leave($0) }
-    if let keeper = client.driver.keeper {
+    if let keeper = client.driver.keeper, !client.hasCrashed {
       await client.waitForReaders()
       if let messages = client.driver.lastMessages() {
         await keeper.finish(client.driver.lastSnapshot(), messages)
       }
     }
     await tupleWriter?.finish()
-    client.driver.saveLog()
+    if !client.hasCrashed { client.driver.saveLog() }
     client.driver.keeper?.place.close()
     await loop.stopAndWait()
     client.closeTransport()

@@ -28,6 +28,9 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
   @exclusivity(unchecked) private var isLeaveWanted = false
   /// Whether the application has called `leave`.
   @exclusivity(unchecked) private(set) var hasLeft = false
+  /// Whether a test has crashed the node, which then saves nothing more.
+  private(set) var hasCrashed: Bool = false
+  @exclusivity(unchecked) private var reminder: JoinReminder = JoinReminder(now: MonotonicClock.now())
   /// The deadline for sending staged messages before leaving.
   private var leaveLatest = Instant.never
   /// The readers of events.
@@ -38,6 +41,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
   let directInbox = DirectInbox()
   /// The roles that the program holds or offers.
   let roles: NodeRoles = NodeRoles()
+  let deferredOffers: DeferredOffers = DeferredOffers()
   let pauses: PauseWatch
   /// The readers of updates about large messages.
   let transfers = Feed<TransferUpdate>()
@@ -164,7 +168,8 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
     if isLeaveWanted { leaveWhenSent() }
     wait.deadline = min(driver.nextDeadline, directInbox.nextDeadline)
     if isLeaveWanted { wait.deadline = min(wait.deadline, leaveLatest) }
-    wait.deadline = min(wait.deadline, joinLatest)
+    if reminder.takeIfDue(now: start) { notices.send(Notice(.notJoined)) }
+    wait.deadline = min(wait.deadline, min(joinLatest, reminder.deadline))
     if let search { wait.deadline = min(wait.deadline, search.deadline) }
     wait.wantsReadable = !mustHold
     wait.deadline = min(wait.deadline, patience.deadline(now: start))
@@ -277,6 +282,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
   /// Hands delivered messages to the readers.
   private func deliver() {
     let isFull = inbox.isFull
+    feed.injectedLoss?.apply(to: driver)
     if !isFull, missed != nil { reportMissed() }
     let isSlow = isFull && !patience.isOver
     guard driver.effects.deliveries.count > 0, !isSlow || patience.allowance > 0 else { return }
@@ -287,6 +293,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
       ? DeliveryBatch(messages: patience.takeAllowance(for: driver.effects.deliveries.count))
       : inbox.emptyBatch()
     driver.exchangeDeliveries(&batch.buffer)
+    feed.injectedLoss?.didHandOver()
     swap(&batch.isSmall, &hasSmallBuffer)
     // Neighbours resend the messages for which there was no room.
     if isSlow { driver.resumeDelivery() }
@@ -314,6 +321,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
     if !driver.effects.notices.isEmpty { reportNotices() }
     if !driver.effects.events.isEmpty { reportEvents() }
     settleJoin()
+    if !deferredOffers.isEmpty, driver.node.isReady { deferredOffers.publish(in: roles, driver: driver) }
     if !readinessWaiters.isEmpty, driver.node.isReady || hasLeft { wakeReadinessWaiters() }
     if hasLeft, driver.node.lifecycle == .disconnected || driver.node.lifecycle == .initialized {
       // Its sequences have ended, so it will not join again.
@@ -355,6 +363,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
   }
 
   private func didEnter(_ lifecycle: Lifecycle) {
+    reminder.cancel()
     outbox.stage.setOpen(lifecycle == .connected)
     if lifecycle == .connected { directInbox.overhear?(.joined) }
     if lifecycle == .connected { joinLatest = MonotonicClock.now() + Self.listTime }
@@ -395,27 +404,6 @@ extension NodeClient {
 
 // Called by the actor, on the loop's thread.
 extension NodeClient {
-  /// The node's name; nil when its address stands for it.
-  var name: String? { driver.name }
-
-  /// Returns the present members and all their later changes.
-  func watchMembers() -> MemberWatch {
-    // The present members include earlier changes. Reporting those now keeps them out of the new watch.
-    report()
-    return MemberWatch(present: Member.sorted(driver.node.members), events: events.subscribeToMembers(.list))
-  }
-
-  /// Removes a member that has failed or left from all members' lists.
-  func forget(_ id: StableID) throws(ForgetError) -> Attempt<Void> {
-    do throws(ForgetError) {
-      try driver.node.forget(id, now: MonotonicClock.now(), into: &driver.effects)
-    } catch .wouldBlock {
-      return .mustWait(since: room.epoch)
-    }
-    report()
-    return .done(())
-  }
-
   /// Starts joining through contacts, or through those that a search finds; the continuation receives the
   /// outcome.
   func join(
@@ -473,6 +461,18 @@ extension NodeClient {
     driver.leave()
     _ = driver.advance()
     report()
+  }
+
+  /// Ends the node without sending, delivering or saving anything more. Call it after the loop has stopped.
+  func crash() {
+    guard driver.node.lifecycle != .destroyed else { return }
+    (hasLeft, hasCrashed, isLeaveWanted) = (true, true, false)
+    _ = inbox.withdraw()
+    driver.tupleKeeper?.dropUncommitted()
+    driver.destroy()
+    reportEvents()
+    finishEvents()
+    finish()
   }
 
   /// Closes the descriptors of the transport. Call it after the loop has stopped watching them.

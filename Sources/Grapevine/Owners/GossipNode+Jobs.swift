@@ -21,7 +21,8 @@ extension GossipNode {
   /// If the job returns on its own, this member remains the owner, and runs the job again in its next term of
   /// ownership. If the job throws, the node reports the notice `jobFailed` and restarts the job.
   ///
-  /// This method returns when the node leaves or the task is cancelled.
+  /// This method waits for the node to join, and returns when the node leaves or the task is cancelled. In a
+  /// server, call it in its own task next to `run()`.
   ///
   /// - Parameters:
   ///   - key: The job's name, up to 195 bytes of UTF-8. The members offer the role `jobs/KEY`.

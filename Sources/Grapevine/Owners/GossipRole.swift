@@ -79,14 +79,27 @@ public final class GossipRole: Sendable {
 
   /// Offers the role, so that this node owns a share of the keys until it calls `withdraw` or leaves.
   ///
-  /// This method first waits until the node is ready.
+  /// If the node has joined or is joining, this method waits until the node is ready and has published the
+  /// offer. You can also call it before `join` or `run()`. It then returns within a second, and the node
+  /// publishes the offer when it becomes ready. If that fails, the node reports the notice `offerFailed`.
   ///
   /// - Throws: `TupleError` if the offer cannot be published, or `CancellationError`.
-  public func offer() async throws { _ = try await offer(rules) }
+  public func offer() async throws { try await offerOrDefer(rules, store: nil) }
+
+  /// Offers the role as `offer()` does, with rules and the identity of a store.
+  package func offerOrDefer(_ rules: RoleRules, store: UInt64?) async throws {
+    try rules.validate()
+    if try await node.node?.deferUnlessJoining(DeferredOffer(role: self, rules: rules, store: store)) == true
+    {
+      return
+    }
+    _ = try await offer(rules, store: store)
+  }
 
   /// Stops offering the role. Returns when the role's entities and jobs on this node have stopped, or after
   /// `handoverTimeout`.
   public func withdraw() async {
+    await node.node?.withClient { [name] in $0.deferredOffers.remove(name) }
     change { ownership in
       isSuspended.store(false, ordering: .sequentiallyConsistent)
       ownership.withdraw(now: MonotonicClock.now())
@@ -127,10 +140,10 @@ public final class GossipRole: Sendable {
     }.value
   }
 
-  /// Offers the role, and returns false when this node does that already.
+  /// Waits until the node is ready and offers the role. Returns false if this node offers the role already.
   ///
   /// - Parameter store: The identity of the store that has the state of its keys.
-  package func offer(_ rules: RoleRules, store: UInt64? = nil) async throws -> Bool {
+  func offer(_ rules: RoleRules, store: UInt64? = nil) async throws -> Bool {
     try rules.validate()
     guard let node = node.node, await node.waitUntilReady() else {
       try Task.checkCancellation()
@@ -153,7 +166,7 @@ public final class GossipRole: Sendable {
 
   func report(_ notice: Notice) { notices.send(notice) }
 
-  private func wakeNode() {
+  func wakeNode() {
     if due.insert(name) { node.node?.loop.wake() }
   }
 }

@@ -5,8 +5,8 @@ import GrapevineCore
 extension GossipNode {
   /// Joins through ``Configuration/contacts``, runs until the task is cancelled, and then leaves gracefully.
   ///
-  /// The signature matches `Service` from swift-service-lifecycle. A node that has already joined stays in
-  /// its cluster. This method also returns if another task calls `leave`.
+  /// A node that has already joined stays in its cluster. This method also returns if another task calls
+  /// `leave`. With swift-service-lifecycle, use ``run(until:)``, because a graceful shutdown cancels no task.
   ///
   /// - Throws: The same errors as `join`, or `JoinError.nameTaken` if the node later loses its name to
   ///   another member. The node has left by the time the error is thrown.

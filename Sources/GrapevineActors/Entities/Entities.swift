@@ -43,8 +43,10 @@ public protocol AlarmEntity: DistributedActor where ActorSystem == GossipActorSy
 }
 
 extension GossipActorSystem {
-  /// Makes this member a host of entities, and returns them. Waits until the node is ready; if that has not begun to join within a
-  /// second, it returns, and offers the role later.
+  /// Makes this member a host of entities, and returns them.
+  ///
+  /// If the node has joined or is joining, this method waits until the node is ready. You can also call it before `join` or
+  /// `run()`, as for `GossipRole.offer()`. The member then begins to host when it becomes ready.
   ///
   /// ```swift
   /// import GrapevineActors
@@ -159,10 +161,6 @@ extension GossipActorSystem {
 
 // Hosting.
 extension GossipActorSystem {
-  /// The looks for a node to begin to join, and the time between them. Chosen here: a task that was started beside the caller's
-  /// has begun within a second.
-  private static var joinLooks: (count: Int, pause: Duration) { (100, .milliseconds(10)) }
-
   private func host<Act>(
     _ entities: Entities<Act>, idleAfter: Duration?, _ rules: RoleRules, store: RoleStore?,
     make: @escaping EntityHost.Make
@@ -176,7 +174,7 @@ extension GossipActorSystem {
     try entityKinds.add(host, as: entities.kind)
     do {
       let identity: UInt64? = try await store?.identify()
-      try await offer(entities.role, rules, store: identity)
+      try await entities.role.offerOrDefer(rules, store: identity)
       if let store, let identity { tend(store, identity: identity, for: host, of: entities) }
     } catch {
       entityKinds.removeHost(of: entities.kind)
@@ -197,24 +195,6 @@ extension GossipActorSystem {
     guard Act.self is any AlarmEntity.Type else { return }
     host.runBeside { [kind = entities.kind] in
       await AlarmRinger(kind: kind, store: store, host: host, system: self).run()
-    }
-  }
-
-  /// Offers a role. If the node does not join, the caller may be about to run it: the offer is then made in another task.
-  private func offer(_ role: GossipRole, _ rules: RoleRules, store: UInt64?) async throws {
-    for _ in 0..<Self.joinLooks.count {
-      guard await node.lifecycle == .initialized else {
-        _ = try await role.offer(rules, store: store)
-        return
-      }
-      try await Task.sleep(for: Self.joinLooks.pause)
-    }
-    Task {
-      do { _ = try await role.offer(rules, store: store) } catch {
-        if error as? TupleError != .ended {
-          role.reportKey(Notice(.offerFailed, name: role.name, cause: "\(error)"))
-        }
-      }
     }
   }
 }
@@ -264,6 +244,7 @@ extension GossipActorSystem {
       try await Task.sleep(for: pause)
       pause = min(pause * 2, Self.pauses.longest)
     }
+    guard await node.lifecycle == .connected else { throw RemoteCallError(.notConnected) }
     let hosts: String = counted(role.placement.members.count, "host")
     throw RemoteCallError(
       .timedOut,

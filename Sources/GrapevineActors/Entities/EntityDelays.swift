@@ -146,15 +146,4 @@ extension Notice.Kind {
     \(notice.timeText)
     """
   }
-
-  /// After joining, this member could not announce that it hosts the entities of the role `name`, so it runs
-  /// none of them.
-  ///
-  /// Fix the error that the message names, and restart this member.
-  public static let offerFailed: Notice.Kind = Notice.Kind("offerFailed") { notice in
-    """
-    this member does not host \(notice.quotedName), because its offer to host the role failed with \
-    \(notice.subject ?? "")
-    """
-  }
 }

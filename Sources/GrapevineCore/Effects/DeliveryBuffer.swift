@@ -127,6 +127,12 @@ public struct DeliveryBuffer: ~Copyable {
     largeBytes = 0
   }
 
+  /// Removes the message at `index`. Its payload occupies the buffer until `removeAll`.
+  mutating func remove(at index: Int) {
+    count &-= 1
+    for later in index..<count { records[later] = records[later &+ 1] }
+  }
+
   /// Whether a large message fits.
   func hasRoom(forLarge content: LargeContent) -> Bool {
     count < records.count && (largeBytes == 0 || largeBytes &+ content.count <= Self.largeLimit)

@@ -59,6 +59,14 @@ public struct Effects: ~Copyable {
   /// Removes the deliveries. Call it after handling them.
   public mutating func removeDeliveries() { deliveries.removeAll() }
 
+  /// Removes one delivery, for tests. A reliable message is reported as a gap, as after a real loss.
+  package mutating func loseDelivery(at index: Int) {
+    let record: DeliveryBuffer.Record = deliveries.record(index)
+    deliveries.remove(at: index)
+    guard record.level == .reliable else { return }
+    events.append(.gap(origin: record.origin, first: record.sequence, last: record.sequence, missing: 1))
+  }
+
   /// Removes the changes of tuples. Call it after applying them.
   public mutating func removeChanges() { changes.removeAll() }
 

@@ -1,5 +1,11 @@
 // The texts of the node's errors: the cause and, where there is one, the remedy.
 
+/// The text of `notConnected`. That case does not tell whether the node has not joined yet or has left.
+package let notConnectedText: String = """
+  the node is not a member of a cluster: before it has joined, await join() or waitUntilReady(); after it has \
+  left, create a new node
+  """
+
 extension BroadcastError: CustomStringConvertible {
   /// The cause and the remedy.
   public var description: String {
@@ -9,7 +15,7 @@ extension BroadcastError: CustomStringConvertible {
     case .tooLarge(let limit):
       "the message is larger than \(limit) bytes: split it, or raise the limit on all members"
     case .empty: "there is nothing to send: a transfer needs at least one byte"
-    case .notConnected: "the node is not a member of a cluster: join first"
+    case .notConnected: notConnectedText
     case .unordered: "best-effort messages cannot be ordered: use the reliable level, or omit the order"
     case .topicTooLong: "the topic is too long: it may be at most 255 bytes"
     }
@@ -23,7 +29,7 @@ extension DirectError: CustomStringConvertible {
     case .wouldBlock: "too many messages are unacknowledged: try again later"
     case .tooLarge(let limit):
       "the message exceeds the limit of \(limit) bytes or recipients: raise transfers.limit on all members, or select the recipients by a tag"
-    case .notConnected: "the node is not a member of a cluster: join first"
+    case .notConnected: notConnectedText
     case .disabled:
       "direct messages or the member list are disabled: enable both in the node's configuration"
     case .unknownMember: "no other living member has this id"
@@ -50,7 +56,7 @@ extension ForgetError: CustomStringConvertible {
     switch self {
     case .unknownMember: "no member has this id, or the member was already forgotten"
     case .living: "the member is alive or only suspected, so it would reappear immediately: stop it first"
-    case .notConnected: "the node is not a member of a cluster: join first"
+    case .notConnected: notConnectedText
     case .wouldBlock: "the send queue is full: try again later"
     }
   }
@@ -70,7 +76,8 @@ extension TupleError: CustomStringConvertible {
     case .membershipNeeded:
       "ephemeral tuples require the member list, which is disabled in the node's configuration"
     case .disabled: "tuples are disabled in the node's configuration"
-    case .ended: "the node has left. If `run` could not join the cluster, see the error that it threw"
+    case .ended:
+      "the node has left: create a new node. If `run` could not join the cluster, see the error that it threw"
     }
   }
 }

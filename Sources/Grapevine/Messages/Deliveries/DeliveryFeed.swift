@@ -45,6 +45,8 @@ final class DeliveryFeed {
   /// The own messages that were not passed on yet, and whether they are served.
   @exclusivity(unchecked) private var own: DeliveryBatch?
   @exclusivity(unchecked) private var isServed: Bool = false
+  /// The loss that a test has asked for; nil outside of tests.
+  @exclusivity(unchecked) var injectedLoss: InjectedLoss?
 
   init(_ inbox: Inbox) { self.inbox = inbox }
 

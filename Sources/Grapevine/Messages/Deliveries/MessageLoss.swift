@@ -19,8 +19,8 @@ extension GossipNode {
       /// While this node was offline, its neighbours forgot some senders, so it is unknown which messages
       /// were missed.
       public static let sendersForgotten: Reason = Reason("sendersForgotten")
-      /// Messages of unknown age come as history, although some may be new.
-      package static let undated: Reason = Reason("undated")
+      /// Messages of unknown age were treated as history, although some of them may be new.
+      public static let undated: Reason = Reason("undated")
       /// The queue overflowed because the reader started late or stopped reading.
       public static let unread: Reason = Reason("unread")
       /// The next ordered messages are delivered ahead of earlier messages. The earlier messages may still
@@ -41,7 +41,8 @@ extension GossipNode {
     /// The latest time at which they can have been sent.
     package var sentBy: Instant = .never
 
-    package init(
+    /// Creates a report, for example to test the code that handles losses.
+    public init(
       reason: Reason, count: UInt64? = nil, sender: MemberID? = nil, sequences: ClosedRange<UInt64>? = nil
     ) {
       (self.reason, self.count, self.sender, self.sequences) = (reason, count, sender, sequences)

@@ -149,6 +149,9 @@ final class TupleKeeper {
     isEnded = true
   }
 
+  /// Discards the changes that were not submitted yet, as a crash does, and ignores later changes.
+  func dropUncommitted() { (batch, isEnded) = (TupleBatch(), true) }
+
   /// The store's counters.
   var record: TupleStoreStatistics {
     var record = writer.record
