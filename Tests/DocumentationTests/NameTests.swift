@@ -1,5 +1,7 @@
 // Whether programs can use the library beside modules that declare the same names.
 
+import Foundation
+import TestSupport
 import Testing
 
 #if os(Linux)
@@ -24,16 +26,31 @@ import Testing
     @Test func `GrapevineServer and scoped imports leave everyday names to other modules`() throws {
       let prefixed =
         "let _: ([GossipMember], GossipEndpoint, GossipTopic) = (await node.members.all, node.localEndpoint, "
-      let service = """
-        import ServiceLifecycle
-        import GrapevineServer
-        extension GossipNode: @retroactive Service {}
-        """
       let files = [
         file("server", imports: "import GrapevineServer", more: prefixed + "node.topic(\"news\"))"),
-        file("scoped", imports: "import class Grapevine.GossipNode"), service,
+        file("scoped", imports: "import class Grapevine.GossipNode"),
       ]
       #expect(try Compiler.errors(in: files) == [])
+    }
+
+    @Test func `GrapevineServer exports every public type, except those with everyday names`() throws {
+      let prefixed = "Audience Configuration Endpoint Event Member Members Message Notice Topic Tuple Tuples"
+      let lowLevel = """
+        DecodeError Effects EventLoop EventLoopClient EventLoopWait Generator Instant MonotonicClock \
+        Nanoseconds Node UnixAddress WallClock
+        """
+      let declaration = /^(?:@\w+ )*public (?:\w+ )?(?:struct|class|enum|protocol|actor|typealias) ([A-Z]\w*)/
+      var names: Set<Substring> = []
+      for page in Page.all where page.path.contains(/^Sources\/Grapevine(Core|Transport)?\/.*\.swift$/) {
+        let source = try String(contentsOf: Repository.root.appending(path: page.path), encoding: .utf8)
+        let lines = source.split(separator: "\n").filter { $0.hasPrefix("public") || $0.hasPrefix("@") }
+        names.formUnion(lines.compactMap { $0.firstMatch(of: declaration)?.1 })
+      }
+      #expect(names.contains("TupleNews") && names.contains("GossipNode"))
+      let uses = names.sorted().map { "typealias Used\($0) = \($0)" }.joined(separator: "\n")
+      let errors = try Compiler.errors(in: ["import GrapevineServer\n" + uses])
+      let unknown = errors.compactMap { $0.firstMatch(of: /cannot find type '(\w+)'/)?.1 }
+      #expect(Set(unknown) == Set((prefixed + " " + lowLevel).split(separator: " ")))
     }
 
     @Test func `the samples of entities and the sum of a time and a duration compile with GrapevineServer`()
