@@ -1,4 +1,4 @@
 version: 1
 builder:
   configs:
-    - documentation_targets: [Grapevine, GrapevineSecurity, GrapevineStore]
+    - documentation_targets: [Grapevine, GrapevineActors, GrapevineTesting, GrapevineSecurity, GrapevineStore]

@@ -42,6 +42,7 @@ let package = Package(
   products: [
     .library(name: "Grapevine", type: libraryType, targets: ["Grapevine", "GrapevineServer"]),
     .library(name: "GrapevineActors", targets: ["GrapevineActors"]),
+    .library(name: "GrapevineTesting", targets: ["GrapevineTesting"]),
     .library(name: "GrapevineStore", targets: ["GrapevineStore"]),
     .library(name: "GrapevinePostgres", targets: ["GrapevinePostgres"]),
     .library(name: "GrapevineSecurity", targets: ["GrapevineSecurity"]),
@@ -85,6 +86,9 @@ let package = Package(
     .target(name: "GrapevineServer", dependencies: ["Grapevine", "GrapevineCore", "GrapevineTransport"]),
     .target(
       name: "GrapevineActors", dependencies: ["GrapevinePlatform", "Grapevine"], swiftSettings: settings),
+    .target(
+      name: "GrapevineTesting", dependencies: ["Grapevine", "GrapevineCore", "GrapevineTransport"],
+      swiftSettings: settings),
     .systemLibrary(
       name: "CGrapevineSQLite", path: "Sources/CSQLite", pkgConfig: config("sqlite3"),
       providers: [.apt(["libsqlite3-dev"]), .brew(["sqlite3"])]),
@@ -280,7 +284,8 @@ let package = Package(
     .target(
       name: "TestBasics", dependencies: ["CTestSetup"], path: "Tests/TestBasics", swiftSettings: settings),
     .target(
-      name: "TestSupport", dependencies: ["TestBasics", "Grapevine", "GrapevineTransport", "GrapevineCore"],
+      name: "TestSupport",
+      dependencies: ["TestBasics", "GrapevineTesting", "Grapevine", "GrapevineTransport", "GrapevineCore"],
       path: "Tests/TestSupport", swiftSettings: settings),
     .testTarget(
       name: "GrapevineCoreTests", dependencies: ["TestBasics", "GrapevineCore"], swiftSettings: settings),
@@ -290,8 +295,9 @@ let package = Package(
       swiftSettings: settings),
     .testTarget(
       name: "GrapevineTests",
-      dependencies: ["TestSupport", "Grapevine", "GrapevineCore", "GrapevineTransport"],
+      dependencies: ["TestSupport", "GrapevineTesting", "Grapevine", "GrapevineCore", "GrapevineTransport"],
       swiftSettings: settings),
+    .testTarget(name: "CacheServerTests", dependencies: ["CacheServer", "GrapevineTesting"]),
     .testTarget(
       name: "OwnerSimulationTests", dependencies: library + ["TestBasics"], swiftSettings: settings),
     .testTarget(

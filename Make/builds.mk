@@ -38,6 +38,7 @@ install-libpittacus:
 
 docs: all-packages  ## Use: Build the reference of the Swift libraries, a web site, into out/docs
 	for name in grapevine grapevine-zgossip grapevine-simulate Auctions; do $(RELEASE) --product $$name || exit 1; done
+	$(RELEASE) --target GrapevineTesting
 	Scripts/docs $(RELEASE_BIN) out/docs
 	@echo "Read it at http://localhost:8000/ with: python3 -m http.server -d out/docs"
 

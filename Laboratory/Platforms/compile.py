@@ -15,7 +15,7 @@ from typing import Any
 from target_system import TARGETS, TOOLCHAIN, TOOLS, System, Word
 
 ROOT = Path(__file__).resolve().parents[2]
-LIBRARIES = "GrapevineServer GrapevineActors GrapevineSecurity GrapevineStore GrapevineCompression".split()
+LIBRARIES = [f"Grapevine{name}" for name in "Server Actors Testing Security Store Compression".split()]
 # Package.swift leaves the benchmarks out on other systems. The support of tests needs Foundation.
 LEFT_OUT = "GrapevineBenchmarks CGrapevineAllocations TestBasics TestSupport DialectTestSupport".split()
 # Code is generated only for these files. The others are the same on every system, and are type-checked.

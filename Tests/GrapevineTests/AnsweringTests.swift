@@ -15,17 +15,17 @@ struct AnsweringTests {
     var most: Int { state.withLock { $0.most } }
   }
 
-  private let cluster: SmallCluster
+  private let cluster: TestCluster
   private let server = Audience.member(StableID(name: "founder"))
 
-  init() async throws { cluster = try await SmallCluster() }
+  init() async throws { cluster = try await TestCluster.bootstrapped() }
 
   private func ask(_ content: some MessageContent, by node: GossipNode) async throws -> [String] {
     try await node.ask(content, of: server, within: .seconds(120)).reduce([]) { $0 + [$1.text] }
   }
 
   @Test func `an asker that is gone delays no other, even with one handler at a time`() async throws {
-    let (gone, healthy) = (try await cluster.member("gone"), try await cluster.member("healthy"))
+    let (gone, healthy) = (try await cluster.start("gone"), try await cluster.start("healthy"))
     let (begun, didBegin) = AsyncStream<Void>.makeStream()
     let serving = Task {
       await cluster.founder.answerQuestions(atOnce: 1) { question in
@@ -43,7 +43,7 @@ struct AnsweringTests {
   }
 
   @Test func `handlers that nobody waits for are cancelled when others need their room`() async throws {
-    let (impatient, healthy) = (try await cluster.member("impatient"), try await cluster.member("healthy"))
+    let (impatient, healthy) = (try await cluster.start("impatient"), try await cluster.start("healthy"))
     let counts = Counts()
     async let serving: Void = cluster.founder.answerQuestions(atOnce: 2) { question in
       counts.state.withLock { $0.most += 1 }
@@ -59,7 +59,7 @@ struct AnsweringTests {
   }
 
   @Test func `handlers run at the same time, up to the limit`() async throws {
-    let asker = try await cluster.member("asker")
+    let asker = try await cluster.start("asker")
     let counts = Counts()
     async let serving: Void = cluster.founder.answerQuestions(atOnce: 3) { _ in
       counts.state.withLock { $0 = ($0.running + 1, max($0.most, $0.running + 1)) }
@@ -77,7 +77,7 @@ struct AnsweringTests {
   }
 
   @Test func `a handler that throws is reported, and the next question is answered`() async throws {
-    let asker = try await cluster.member("asker")
+    let asker = try await cluster.start("asker")
     let notices = cluster.founder.notices
     async let serving: Void = cluster.founder.answerQuestions(of: Square.self) { question in
       guard question.value.number >= 0 else { throw Negative() }

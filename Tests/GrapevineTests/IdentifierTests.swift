@@ -27,11 +27,11 @@ struct IdentifierTests {
   }
 
   @Test func `members fit into sets, and a watch has them before its changes`() async throws {
-    let cluster = try await SmallCluster()
+    let cluster = try await TestCluster.bootstrapped()
     let own = try #require(await cluster.founder.members.own)
     #expect(await Set(cluster.founder.members.all + [own]) == [own])
     var watch = await cluster.founder.members.watch().makeAsyncIterator()
-    let web = try await cluster.member("web")
+    let web = try await cluster.start("web")
     #expect(await [watch.next(), watch.next()] == [.present(own), .upToDate])
     guard case .changed(let event) = await watch.next() else { throw CancellationError() }
     #expect(event.change == .joined && event.member.run == web.identity)

@@ -1,6 +1,7 @@
 import Grapevine
 import GrapevineCore
 import GrapevineTransport
+import TestSupport
 import Testing
 
 @Suite("Large messages through the public API")
@@ -10,18 +11,9 @@ struct TransferNodeTests {
     var pixels: [UInt8]
   }
 
-  private func pair(_ core: Configuration = .init()) async throws -> (GossipNode, GossipNode) {
-    let network = MemoryNetwork()
-    let first = try await GossipNode(on: network, core: core)
-    let second = try await GossipNode(on: network, core: core)
-    try await first.join()
-    try await second.join(endpoints: [first.localEndpoint])
-    return (first, second)
-  }
-
   @Test("bytes of any size arrive as one message, and both ends see the progress")
   func bytes() async throws {
-    let (first, second) = try await pair()
+    let (first, second) = try await TestCluster.pair()
     var iterator = second.messages.makeAsyncIterator()
     let payload = (0..<300_000).map { UInt8(truncatingIfNeeded: $0 &* 31 ^ $0 >> 8) }
     let incoming = second.transfers
@@ -48,7 +40,7 @@ struct TransferNodeTests {
 
   @Test("typed messages may be as large")
   func typed() async throws {
-    let (first, second) = try await pair()
+    let (first, second) = try await TestCluster.pair()
     var iterator = second.messages(of: Picture.self).makeAsyncIterator()
     let picture = Picture(name: "large", pixels: Array(repeating: 7, count: 100_000))
     try await first.broadcast(picture)
@@ -61,7 +53,7 @@ struct TransferNodeTests {
   func tooLong() async throws {
     var core = Configuration()
     core.transfers?.limit = 64 << 10
-    let (first, second) = try await pair(core)
+    let (first, second) = try await TestCluster.pair(core, core)
     await #expect(throws: BroadcastError.tooLarge(limit: 64 << 10)) {
       try await first.broadcast([UInt8](repeating: 0, count: (64 << 10) + 1))
     }

@@ -1,6 +1,7 @@
 // Waiting for another thread, process or socket, with a bound.
 
 import Foundation
+import GrapevineTesting
 
 /// How long a test waits for something that takes moments on an idle machine.
 private let patience: Duration = .seconds(60)
@@ -15,14 +16,9 @@ public func blockUntil(_ condition: () throws -> Bool) rethrows -> Bool {
   return try condition()
 }
 
-/// Asks again every ten milliseconds until the condition holds; false after a minute. Others get the thread meanwhile.
+/// Waits as `waitUntil` does, but returns false after a minute instead of throwing, for use in `#expect`.
 public func eventually(_ condition: () async throws -> Bool) async rethrows -> Bool {
-  let end = ContinuousClock.now + patience
-  while ContinuousClock.now < end {
-    if try await condition() { return true }
-    try? await Task.sleep(for: .milliseconds(10))
-  }
-  return try await condition()
+  try await poll(for: patience, condition)
 }
 
 /// Runs `body`, and cancels it after a minute. A loop over messages then ends, so a lost message fails the test instead of hanging it.

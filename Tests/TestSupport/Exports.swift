@@ -1,3 +1,4 @@
-// Tests that import this module also see TestBasics.
+// Tests that import this module also see GrapevineTesting and TestBasics.
 
+@_exported import GrapevineTesting
 @_exported import TestBasics

@@ -7,8 +7,8 @@ struct AllMessagesTests {
   struct Note: GossipMessage, Equatable { var number: Int }
 
   @Test func `two readers get every message, and take none from messages`() async throws {
-    let cluster = try await SmallCluster()
-    let (node, sender, count) = (cluster.founder, try await cluster.member("web"), 10_000)
+    let cluster = try await TestCluster.bootstrapped()
+    let (node, sender, count) = (cluster.founder, try await cluster.start("web"), 10_000)
     // Before the first message: a loop gets only what arrives after its iterator was made.
     var (one, two) = (node.allMessages.makeAsyncIterator(), node.allMessages.makeAsyncIterator())
     var shared = node.messages.makeAsyncIterator()
@@ -24,8 +24,8 @@ struct AllMessagesTests {
   }
 
   @Test func `it has the messages of typed readers and of topics too`() async throws {
-    let cluster = try await SmallCluster()
-    let (node, sender) = (cluster.founder, try await cluster.member("web"))
+    let cluster = try await TestCluster.bootstrapped()
+    let (node, sender) = (cluster.founder, try await cluster.start("web"))
     var (all, notes) = (
       node.allMessages.makeAsyncIterator(), node.messages(of: Note.self).makeAsyncIterator()
     )
@@ -38,8 +38,8 @@ struct AllMessagesTests {
   }
 
   @Test func `the first reader begins with the messages that wait`() async throws {
-    let cluster = try await SmallCluster()
-    let sender = try await cluster.member("web")
+    let cluster = try await TestCluster.bootstrapped()
+    let sender = try await cluster.start("web")
     try await sender.broadcast("early")
     #expect(await eventually { await cluster.founder.statistics.core.deliveries == 1 })
     #expect(await cluster.founder.allMessages.first { _ in true }?.text == "early")
@@ -49,8 +49,8 @@ struct AllMessagesTests {
   @Test func `messages that it alone has read are not unread, and do not come again after a restart`()
     async throws
   {
-    let (cluster, data) = (try await SmallCluster(), try TemporaryDirectory())
-    let before = try await cluster.member("web", data: data.path)
+    let (cluster, data) = (try await TestCluster.bootstrapped(), try TemporaryDirectory())
+    let before = try await cluster.start(.init(name: "web", dataDirectory: data.path))
     var all = before.allMessages.makeAsyncIterator()
     for number in 0..<20 {
       try await cluster.founder.broadcast("\(number)")
@@ -58,14 +58,14 @@ struct AllMessagesTests {
     }
     #expect(await before.statistics.unread == 0)
     await before.leave()
-    let after = try await cluster.member("web", data: data.path)
+    let after = try await cluster.start(.init(name: "web", dataDirectory: data.path))
     try await cluster.founder.broadcast("new", order: .fifo)
     #expect(await after.allMessages.first { _ in true }?.text == "new")
   }
 
   @Test func `a new reader does not get what an abandoned one left`() async throws {
-    let cluster = try await SmallCluster()
-    let (node, sender) = (cluster.founder, try await cluster.member("web"))
+    let cluster = try await TestCluster.bootstrapped()
+    let (node, sender) = (cluster.founder, try await cluster.start("web"))
     do {
       let abandoned = node.allMessages
       try await sender.broadcast("old")
@@ -78,8 +78,8 @@ struct AllMessagesTests {
   }
 
   @Test func `a loop over a topic subscribes to it`() async throws {
-    let cluster = try await SmallCluster()
-    let sender = try await cluster.member("web")
+    let cluster = try await TestCluster.bootstrapped()
+    let sender = try await cluster.start("web")
     let sending = Task {
       while true {
         try await sender.broadcast("hello", topic: "news")

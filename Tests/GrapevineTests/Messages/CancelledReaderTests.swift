@@ -9,16 +9,6 @@ struct CancelledReaderTests {
 
   private static let count = 300
 
-  /// A founder and a member that joined through it, on a network in memory.
-  private func pair() async throws -> (GossipNode, GossipNode) {
-    let network = MemoryNetwork()
-    let founder = try await GossipNode(on: network)
-    try await founder.join()
-    let member = try await GossipNode(on: network)
-    try await member.join(endpoints: [founder.localEndpoint])
-    return (founder, member)
-  }
-
   /// Reads the elements with three readers in turn. The first is cancelled while it handles an element. Another task cancels
   /// the second, at any point.
   ///
@@ -61,7 +51,7 @@ struct CancelledReaderTests {
 
   @Test("the next reader of messages gets all that the cancelled one has not handled")
   func messages() async throws {
-    let (founder, member) = try await pair()
+    let (founder, member) = try await TestCluster.pair()
     for number in 0..<Self.count { try await member.broadcast([UInt8](String(number).utf8), order: .fifo) }
     let (handled, late) = try await replace(
       { founder.messages }, isLast: { $0 == Self.count }, number: { Int($0.payload.text) })
@@ -70,7 +60,7 @@ struct CancelledReaderTests {
 
   @Test("the next reader of a type gets all that the cancelled one has not handled")
   func typed() async throws {
-    let (founder, member) = try await pair()
+    let (founder, member) = try await TestCluster.pair()
     for number in 0..<Self.count { try await member.broadcast(Job(number: number), order: .fifo) }
     let (handled, late) = try await replace(
       { founder.messages(of: Job.self) }, isLast: { $0 == Self.count }, number: { $0.value.number })
@@ -79,7 +69,7 @@ struct CancelledReaderTests {
 
   @Test("the next reader of a topic gets all that the cancelled one has not handled")
   func topic() async throws {
-    let (founder, member) = try await pair()
+    let (founder, member) = try await TestCluster.pair()
     try await founder.subscribe("jobs")
     for number in 0..<Self.count { try await member.broadcast("\(number)", topic: "jobs", order: .fifo) }
     let (handled, late) = try await replace(
@@ -90,7 +80,7 @@ struct CancelledReaderTests {
 
   @Test("the next reader of direct messages gets all that the cancelled one has not handled")
   func direct() async throws {
-    let (founder, member) = try await pair()
+    let (founder, member) = try await TestCluster.pair()
     let id = try #require(await founder.members.own?.id)
     for number in 0..<Self.count { try await member.send("\(number)", to: id) }
     let (handled, late) = try await replace(
@@ -100,7 +90,7 @@ struct CancelledReaderTests {
 
   @Test("the next reader of questions gets all that the cancelled one has not handled")
   func questions() async throws {
-    let (founder, member) = try await pair()
+    let (founder, member) = try await TestCluster.pair()
     // Fewer than `direct.openCalls`: further ones would wait until these expire.
     let count = 200
     let asked = (0..<count).map { number in
@@ -114,7 +104,7 @@ struct CancelledReaderTests {
 
   @Test("the next reader of a watch gets all changes that the cancelled one has not handled")
   func watch() async throws {
-    let (founder, _) = try await pair()
+    let (founder, _) = try await TestCluster.pair()
     let news = await founder.tuples.watch(.prefix("job/"))
     for number in 0..<Self.count { try await founder.tuples.publish(TupleKey("job/\(number)"), "\(number)") }
     let (handled, late) = try await replace(
@@ -128,7 +118,7 @@ struct CancelledReaderTests {
 
   @Test("messages of a type without a reader are kept for its next reader")
   func between() async throws {
-    let (founder, member) = try await pair()
+    let (founder, member) = try await TestCluster.pair()
     var first: TypedMessages<Job>.Iterator? = founder.messages(of: Job.self).makeAsyncIterator()
     try await member.broadcast(Job(number: 1))
     #expect(await first?.next()?.value.number == 1)

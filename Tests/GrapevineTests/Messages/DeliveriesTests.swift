@@ -10,12 +10,12 @@ import Testing
 
 @Suite(.timeLimit(.minutes(5)))
 struct DeliveriesTests {
-  private let cluster: SmallCluster
+  private let cluster: TestCluster
   private let node: GossipNode
 
   /// The reader accepts messages of up to 512 KiB.
   init() async throws {
-    cluster = try await SmallCluster()
+    cluster = try await TestCluster.bootstrapped()
     var configuration = GossipNode.Configuration(
       contacts: [cluster.founder.localEndpoint.text], network: cluster.network)
     configuration.core.transfers?.limit = 512 << 10

@@ -14,8 +14,8 @@ struct InlineHandlerTests {
   }
 
   @Test func `a handler gets the messages of its topic in order, until it is cancelled`() async throws {
-    let (cluster, lengths) = (try await SmallCluster(), Lengths())
-    let node = try await cluster.member("reader")
+    let (cluster, lengths) = (try await TestCluster.bootstrapped(), Lengths())
+    let node = try await cluster.start("reader")
     let handling = Task {
       try await node.handleMessagesInline(topic: "t") { message in
         node.assumeIsolated { _ in }
@@ -42,8 +42,8 @@ struct InlineHandlerTests {
   @Test func `a handler answers questions of any length, and leaves those of a type to their reader`()
     async throws
   {
-    let cluster = try await SmallCluster()
-    let (server, asker) = (cluster.founder, try await cluster.member("asker"))
+    let cluster = try await TestCluster.bootstrapped()
+    let (server, asker) = (cluster.founder, try await cluster.start("asker"))
     func ask(_ content: some MessageContent) async throws -> [Int] {
       try await asker.ask(content, of: .member(StableID(name: "founder")), within: .seconds(120)).reduce([]) {
         $0 + [$1.payload.count]
@@ -63,8 +63,8 @@ struct InlineHandlerTests {
   }
 
   @Test func `payloads that a reader of a topic keeps stay as they were`() async throws {
-    let cluster = try await SmallCluster()
-    let node = try await cluster.member("reader")
+    let cluster = try await TestCluster.bootstrapped()
+    let node = try await cluster.start("reader")
     let messages = try await node.subscription("t")
     for number in 0..<200 as Range<UInt8> {
       try await cluster.founder.broadcast([number], topic: "t", order: .fifo)

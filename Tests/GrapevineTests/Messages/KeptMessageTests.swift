@@ -43,20 +43,12 @@ struct KeptMessageTests {
 
 @Suite("Long messages through the public API", .timeLimit(.minutes(5)))
 struct LongNodeTests {
-  private func pair(first core: Configuration = .init()) async throws -> (GossipNode, GossipNode) {
-    let network = MemoryNetwork()
-    let (first, second) = (try await GossipNode(on: network, core: core), try await GossipNode(on: network))
-    try await first.join()
-    try await second.join(endpoints: [first.localEndpoint])
-    return (first, second)
-  }
-
   @Test("messages of mixed lengths that were broadcast just before leaving all arrive, in order")
   func mixed() async throws {
     var core = Configuration()
     // Longer than a busy machine stops the receiver.
     core.leaveTimeout = .seconds(30)
-    let (first, second) = try await pair(first: core)
+    let (first, second) = try await TestCluster.pair(core)
     let lengths = (0..<200).map { [10, 1_168, 1_169, 1_500, 20_000][$0 % 5] } + [262_144, 262_145, 10]
     try await withTimeout {
       var messages = second.messages.makeAsyncIterator()
@@ -71,7 +63,7 @@ struct LongNodeTests {
 
   @Test("a program that follows transfers hears of long messages, those it sends and those it receives")
   func followed() async throws {
-    let (first, second) = try await pair()
+    let (first, second) = try await TestCluster.pair()
     let updates = second.transfers
     _ = await second.statistics
     try await first.broadcast([UInt8](repeating: 7, count: 5_000))
@@ -88,7 +80,7 @@ struct LongNodeTests {
 
   @Test("reading the updates of transfers turns no message into a transfer, and reports each")
   func watched() async throws {
-    let (first, second) = try await pair()
+    let (first, second) = try await TestCluster.pair()
     let updates = first.transfers
     for _ in 0..<300 { try await first.broadcast([UInt8](repeating: 7, count: 1_500)) }
     _ = try await first.broadcastCounting([UInt8](repeating: 7, count: 1_500))

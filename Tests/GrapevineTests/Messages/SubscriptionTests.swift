@@ -10,8 +10,8 @@ struct SubscriptionTests {
   private let node: GossipNode
 
   init() async throws {
-    let cluster = try await SmallCluster()
-    (sender, node) = (cluster.founder, try await cluster.member("reader"))
+    let cluster = try await TestCluster.bootstrapped()
+    (sender, node) = (cluster.founder, try await cluster.start("reader"))
   }
 
   private func first(_ count: Int, of messages: TopicSubscription) async -> [String] {

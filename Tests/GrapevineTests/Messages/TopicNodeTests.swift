@@ -1,6 +1,7 @@
 import Grapevine
 import GrapevineCore
 import GrapevineTransport
+import TestSupport
 import Testing
 
 @Suite("Topics, order and routing through the API", .timeLimit(.minutes(5)))
@@ -20,19 +21,9 @@ struct TopicNodeTests {
     var text: String
   }
 
-  /// A founder and a member that joined through it, on a network in memory.
-  private func pair() async throws -> (GossipNode, GossipNode) {
-    let network = MemoryNetwork()
-    let founder = try await GossipNode(on: network)
-    try await founder.join()
-    let member = try await GossipNode(on: network)
-    try await member.join(endpoints: [founder.localEndpoint])
-    return (founder, member)
-  }
-
   @Test("a node receives its topics, and each message names its topic")
   func topics() async throws {
-    let (founder, member) = try await pair()
+    let (founder, member) = try await TestCluster.pair()
     try await founder.subscribe("news")
     try await member.broadcast("for others", topic: "elsewhere", order: .causal)
     try await member.broadcast("for some", topic: "news", order: .causal)
@@ -52,7 +43,7 @@ struct TopicNodeTests {
 
   @Test("a topic's messages are routed to the reader of the topic, typed ones of it to theirs")
   func readers() async throws {
-    let (founder, member) = try await pair()
+    let (founder, member) = try await TestCluster.pair()
     let topic = founder.topic("store")
     try await topic.subscribe()
     try await founder.subscribe("other")
@@ -74,7 +65,7 @@ struct TopicNodeTests {
 
   @Test("gossip.rs's example: messages of all kinds are received by one reader, by their tags")
   func router() async throws {
-    let (founder, member) = try await pair()
+    let (founder, member) = try await TestCluster.pair()
     let (lines, done) = AsyncStream.makeStream(of: String.self)
     var router = MessageRouter()
     router.on(Commit.self) { commit, message in
@@ -109,7 +100,7 @@ struct TopicNodeTests {
       static let tag = "Ping"
       var number: String
     }
-    let (founder, member) = try await pair()
+    let (founder, member) = try await TestCluster.pair()
     let (numbers, done) = AsyncStream.makeStream(of: Int.self)
     var router = MessageRouter()
     router.on(Ping.self) { ping, _ in done.yield(ping.number) }
@@ -127,7 +118,7 @@ struct TopicNodeTests {
 
   @Test("a message that cannot be sent is refused before it is staged")
   func refusals() async throws {
-    let (founder, member) = try await pair()
+    let (founder, member) = try await TestCluster.pair()
     let long = String(repeating: "x", count: 256)
     await #expect(throws: BroadcastError.topicTooLong) { try await member.broadcast("a", topic: long) }
     await #expect(throws: BroadcastError.unordered) {

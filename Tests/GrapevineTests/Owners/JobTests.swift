@@ -18,7 +18,7 @@ struct JobTests {
   @Test func `a job that throws is reported, and starts again with doubled pauses and greater terms`()
     async throws
   {
-    let (node, terms) = (try await SmallCluster().founder, Record<OwnerTerm>())
+    let (node, terms) = (try await TestCluster.bootstrapped().founder, Record<OwnerTerm>())
     async let job: Void = node.runAsOwner(of: "job", restartAfter: .milliseconds(10)) { term in
       terms.add(term)
       if terms.entries.count < 4 { throw Broken() }
@@ -36,7 +36,7 @@ struct JobTests {
   }
 
   @Test func `leaving ends the pause after a failure`() async throws {
-    let node = try await SmallCluster().founder
+    let node = try await TestCluster.bootstrapped().founder
     async let job: Void = node.runAsOwner(of: "job", restartAfter: .seconds(Int64.max)) { _ in throw Broken()
     }
     #expect(await node.notices.first { $0.kind == .jobFailed } != nil)
@@ -46,9 +46,9 @@ struct JobTests {
 
   @Test func `a job with stored state outlasts a database that is down, at its start and later`() async throws
   {
-    let (cluster, store, numbers) = (try await SmallCluster(), FaultyStateStore(), Record<Int>())
+    let (cluster, store, numbers) = (try await TestCluster.bootstrapped(), FaultyStateStore(), Record<Int>())
     store.mode = .down
-    let nodes = [try await cluster.member("a"), try await cluster.member("b"), try await cluster.member("c")]
+    let nodes = [try await cluster.start("a"), try await cluster.start("b"), try await cluster.start("c")]
     try await withThrowingDiscardingTaskGroup { group in
       for node in nodes {
         group.addTask {
@@ -78,7 +78,9 @@ struct JobTests {
   }
 
   @Test func `a failed save cancels a job that ignores it`() async throws {
-    let (node, store, starts) = (try await SmallCluster().founder, FaultyStateStore(), Record<Int>())
+    let (node, store, starts) = (
+      try await TestCluster.bootstrapped().founder, FaultyStateStore(), Record<Int>()
+    )
     async let job: Void = node.runAsOwner(of: "job", storing: 7, in: store, restartAfter: .milliseconds(10)) {
       state in
       starts.add(state.value)
@@ -95,7 +97,7 @@ struct JobTests {
   @Test func `a job that ignores its cancellation is left behind, and its updates no longer count`()
     async throws
   {
-    let (node, store) = (try await SmallCluster().founder, FaultyStateStore())
+    let (node, store) = (try await TestCluster.bootstrapped().founder, FaultyStateStore())
     let (starts, late, rules) = (Record<Int>(), Record<Bool>(), RoleRules(handoverTimeout: .milliseconds(50)))
     async let job: Void = node.runAsOwner(
       of: "job", storing: 7, in: store, restartAfter: .milliseconds(10), rules: rules
@@ -116,8 +118,8 @@ struct JobTests {
   }
 
   @Test func `of two members that begin together with different stores, one is refused`() async throws {
-    let cluster = try await SmallCluster()
-    let nodes = [try await cluster.member("a"), try await cluster.member("b")]
+    let cluster = try await TestCluster.bootstrapped()
+    let nodes = [try await cluster.start("a"), try await cluster.start("b")]
     try await withThrowingTaskGroup(of: Void.self) { group in
       for node in nodes {
         group.addTask { try await node.runAsOwner(of: "job", storing: 0, in: MemoryStateStore()) { _ in } }
@@ -136,7 +138,7 @@ struct JobTests {
       func claim<Value>(_ key: StateKey, as type: Value.Type) -> (claim: Int64, value: Value?) { (1, nil) }
       func save<Value>(_ value: Value, at key: StateKey, claim: Int64) -> Bool { true }
     }
-    let node = try await SmallCluster().founder
+    let node = try await TestCluster.bootstrapped().founder
     let error = await #expect(throws: ConfigurationError.self) {
       try await node.runAsOwner(of: "job", storing: 0, in: Careless()) { _ in }
     }
@@ -144,7 +146,7 @@ struct JobTests {
   }
 
   @Test func `too few hosts, and a job that ignores its cancellation, give notices`() async throws {
-    let (node, log) = (try await SmallCluster().founder, Record<Notice.Kind>())
+    let (node, log) = (try await TestCluster.bootstrapped().founder, Record<Notice.Kind>())
     let notices = node.notices
     let rules = RoleRules(leastMembers: 2, handoverTimeout: .milliseconds(50))
     async let lonely: Void = node.runAsOwner(of: "lonely", rules: rules) { _ in Issue.record("it runs") }

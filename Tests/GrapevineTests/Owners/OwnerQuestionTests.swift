@@ -15,8 +15,8 @@ struct OwnerQuestionTests {
     let key: String
 
     init() async throws {
-      let cluster = try await SmallCluster()
-      let nodes = [cluster.founder, try await cluster.member("second"), try await cluster.member("third")]
+      let cluster = try await TestCluster.bootstrapped()
+      let nodes = [cluster.founder, try await cluster.start("second"), try await cluster.start("third")]
       for node in nodes { try await node.role("db").offer() }
       let (node, role) = (nodes[1], try await nodes[1].role("db"))
       #expect(await role.placements.first { $0.members.count == 3 } != nil)

@@ -46,8 +46,8 @@ struct RoleTests {
   }
 
   @Test func `a role lists the members that offer it, also at one that only watches`() async throws {
-    let cluster = try await SmallCluster()
-    let (first, second) = (try await cluster.member("first"), try await cluster.member("second"))
+    let cluster = try await TestCluster.bootstrapped()
+    let (first, second) = (try await cluster.start("first"), try await cluster.start("second"))
     let watched = try await cluster.founder.role("cache")
     for node in [first, second] { try await node.role("cache").offer() }
     try await first.role("cache/other").offer()
@@ -63,12 +63,12 @@ struct RoleTests {
   @Test func `a job runs on one member at a time, with growing terms, while members come and go`()
     async throws
   {
-    let (cluster, runs) = (try await SmallCluster(), Runs())
+    let (cluster, runs) = (try await TestCluster.bootstrapped(), Runs())
     let rules = RoleRules(handoverTimeout: .seconds(200))
     var nodes: [String: GossipNode] = [:]
     try await withThrowingDiscardingTaskGroup { group in
       for name in ["a", "b", "c"] {
-        let node = try await cluster.member(name)
+        let node = try await cluster.start(name)
         nodes[name] = node
         group.addTask {
           try await node.runAsOwner(of: "nightly", rules: rules) { try await runs.run(on: name, $0) }
@@ -92,7 +92,7 @@ struct RoleTests {
   }
 
   @Test func `a tuple that only has the key of an offer gives a notice`() async throws {
-    let node = try await SmallCluster().founder
+    let node = try await TestCluster.bootstrapped().founder
     let role = try await node.role("cache")
     try await node.tuples.publish("owners/cache/00000000000000aa", "text", lifetime: .ephemeral)
     #expect(await node.notices.first { $0.kind == .offerUnreadable }?.name == "owners/cache/00000000000000aa")
@@ -100,7 +100,7 @@ struct RoleTests {
   }
 
   @Test func `a job that outlasts its handover gives a notice`() async throws {
-    let (node, runs) = (try await SmallCluster().founder, Runs())
+    let (node, runs) = (try await TestCluster.bootstrapped().founder, Runs())
     async let job: Void = node.runAsOwner(of: "job", rules: RoleRules(handoverTimeout: .milliseconds(50))) {
       term in
       let work = Task { try await runs.run(on: "a", term) }
@@ -115,28 +115,20 @@ struct RoleTests {
   }
 
   @Test func `a job that throws gives up its key`() async throws {
-    let node = try await SmallCluster().founder
+    let node = try await TestCluster.bootstrapped().founder
     await #expect(throws: Broken.self) { try await node.runAsOwner(of: "job") { _ in throw Broken() } }
     #expect(try await node.role("jobs/job").placement.members.isEmpty)
   }
 
   @Test func `a member that was cut off learns that it was declared failed`() async throws {
-    let network = MemoryNetwork()
-    var core = GrapevineCore.Configuration()
-    core.membership?.probeInterval = .milliseconds(200)
-    core.membership?.probeTimeout = .milliseconds(100)
-    core.membership?.reconnectInterval = .seconds(1)
-    let (first, second) = (
-      try await GossipNode(on: network, core: core), try await GossipNode(on: network, core: core)
-    )
-    try await first.join()
-    try await second.join(endpoints: [first.localEndpoint])
-    #expect(await eventually { await first.members.counts.alive == 2 })
-    network.partition([second.localEndpoint])
-    #expect(await eventually { await first.members.counts.failed == 1 })
-    network.heal()
-    #expect(await second.notices.first { $0.kind == .declaredFailed } != nil)
-    #expect(await eventually { await first.members.counts.alive == 2 })
+    try await withTestCluster(probeInterval: .milliseconds(200)) { cluster in
+      let (first, second) = (try await cluster.start("first"), try await cluster.start("second"))
+      cluster.partition([second])
+      #expect(await eventually { await first.members.counts.failed == 1 })
+      cluster.heal()
+      #expect(await second.notices.first { $0.kind == .declaredFailed } != nil)
+      #expect(await eventually { await first.members.counts.alive == 2 })
+    }
   }
 
   @Test func `a node whose thread stood still ends its job, and starts it with a greater term`() async throws

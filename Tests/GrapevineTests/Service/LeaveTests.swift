@@ -50,7 +50,7 @@ struct LeaveTests {
   #endif
 
   @Test func `every sequence that is requested after leave ends`() async throws {
-    let node = try await SmallCluster().founder
+    let node = try await TestCluster.bootstrapped().founder
     await node.leave()
     #expect(await node.events().reduce([]) { $0 + [$1] } == [.lifecycle(.destroyed)])
     #expect(await count(node.messages) + count(node.allMessages) + count(node.topic("news")) == 0)
@@ -60,8 +60,8 @@ struct LeaveTests {
   }
 
   @Test func `the counters of a node stay readable after leave`() async throws {
-    let cluster = try await SmallCluster()
-    let node = try await cluster.member("web")
+    let cluster = try await TestCluster.bootstrapped()
+    let node = try await cluster.start("web")
     async let first: Void = node.leave()
     await node.leave()
     await first

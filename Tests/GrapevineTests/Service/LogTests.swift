@@ -6,8 +6,8 @@ import Testing
 struct LogTests {
   @Test func `the log names members, and is complete when leave returns`() async throws {
     let log = CollectedLog()
-    let cluster = try await SmallCluster(logger: log.logger)
-    let web = try await cluster.member("web")
+    let cluster = try await TestCluster.bootstrapped(logger: log.logger)
+    let web = try await cluster.start("web")
     #expect(await eventually { await cluster.status(of: "web") == .alive })
     await web.leave()
     #expect(await eventually { await cluster.status(of: "web") == .left })
@@ -22,14 +22,14 @@ struct LogTests {
 
   @Test func `the name of a member cannot forge a line of the log`() async throws {
     let log = CollectedLog()
-    let cluster = try await SmallCluster(logger: log.logger)
-    let odd = try await cluster.member("a\u{202e}b")
+    let cluster = try await TestCluster.bootstrapped(logger: log.logger)
+    let odd = try await cluster.start("a\u{202e}b")
     #expect(await eventually { log.first("member joined: a\\x202eb at \(odd.localEndpoint)") != nil })
   }
 
   @Test func `notices are logged and still wait for their first reader`() async throws {
     let log = CollectedLog()
-    let node = try await SmallCluster(logger: log.logger).founder
+    let node = try await TestCluster.bootstrapped(logger: log.logger).founder
     for await _ in node.topic("") { Issue.record("an empty topic has no messages") }
     #expect(await node.notices.first { _ in true }?.kind == .topicRefused)
     await node.leave()
@@ -70,8 +70,8 @@ struct LogTests {
   }
 
   @Test func `counters have names, and metrics have the names of agents`() async throws {
-    let cluster = try await SmallCluster()
-    let node = try await cluster.member("web")
+    let cluster = try await TestCluster.bootstrapped()
+    let node = try await cluster.start("web")
     try await node.broadcast("hello")
     #expect(await eventually { await node.statistics["broadcasts"] == 1 })
     let (statistics, metrics) = (await node.statistics, await node.metrics)

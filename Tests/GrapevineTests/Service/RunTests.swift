@@ -5,8 +5,8 @@ import Testing
 @Suite("GossipNode as a service", .timeLimit(.minutes(5)))
 struct RunTests {
   @Test func `run joins through the contacts, and leaves when it is cancelled`() async throws {
-    let cluster = try await SmallCluster()
-    let node = try await cluster.node("web")
+    let cluster = try await TestCluster.bootstrapped()
+    let node = try await cluster.makeNode("web")
     let running = Task { try await node.run() }
     #expect(await node.waitUntilReady())
     // A member that leaves within milliseconds is never listed.
@@ -20,15 +20,15 @@ struct RunTests {
   }
 
   @Test func `run leaves when its shutdown begins`() async throws {
-    let cluster = try await SmallCluster()
-    let node = try await cluster.node("web")
+    let cluster = try await TestCluster.bootstrapped()
+    let node = try await cluster.makeNode("web")
     try await node.run { _ = await eventually { await cluster.status(of: "web") == .alive } }
     #expect(await node.lifecycle == .destroyed)
     #expect(await eventually { await cluster.status(of: "web") == .left })
   }
 
   @Test func `run returns when another task leaves, also after an earlier join`() async throws {
-    let node = try await SmallCluster().founder
+    let node = try await TestCluster.bootstrapped().founder
     async let running: Void = node.run { try await Task.sleep(for: .seconds(1_000)) }
     await node.shutdown()
     try await running
@@ -36,9 +36,9 @@ struct RunTests {
   }
 
   @Test func `run returns when leave comes while it starts`() async throws {
-    let cluster = try await SmallCluster()
+    let cluster = try await TestCluster.bootstrapped()
     for round in 0..<100 {
-      let node = try await cluster.node("web-\(round)")
+      let node = try await cluster.makeNode("web-\(round)")
       async let running: Void = node.run()
       for _ in 0..<round % 10 { await Task.yield() }
       await node.leave()
@@ -47,9 +47,9 @@ struct RunTests {
   }
 
   @Test func `run keeps the node when another task joins at the same time`() async throws {
-    let cluster = try await SmallCluster()
+    let cluster = try await TestCluster.bootstrapped()
     for round in 0..<20 {
-      let node = try await cluster.node("web-\(round)")
+      let node = try await cluster.makeNode("web-\(round)")
       async let running: Void = node.run()
       try? await node.join()
       #expect(await node.waitUntilReady())
@@ -78,14 +78,14 @@ struct RunTests {
   }
 
   @Test func `run throws when another member has the name`() async throws {
-    let cluster = try await SmallCluster()
-    let twin = try await cluster.node("founder")
+    let cluster = try await TestCluster.bootstrapped()
+    let twin = try await cluster.makeNode("founder")
     let taken = JoinError.nameTaken(name: "founder", by: cluster.founder.localEndpoint.text)
     await #expect(throws: taken) { try await twin.run() }
   }
 
   @Test func `the error of join has the reason for which a contact refused the node`() async throws {
-    let cluster = try await SmallCluster()
+    let cluster = try await TestCluster.bootstrapped()
     let contact = cluster.founder.localEndpoint.text
     let node = try await GossipNode(
       .init(clusterName: "other", joinTimeout: .seconds(3), network: cluster.network))

@@ -1,6 +1,7 @@
 // Nodes and logs for the tests of services.
 
 import Grapevine
+import GrapevineTesting
 import Synchronization
 
 /// Collects the entries of a node's log.
@@ -13,30 +14,24 @@ final class CollectedLog: Sendable {
   func first(_ text: String) -> GossipNode.LogEntry? { entries.first { $0.message.contains(text) } }
 }
 
-/// A cluster in memory with one member, `founder`.
-struct SmallCluster {
-  let network = MemoryNetwork()
-  let founder: GossipNode
-
-  init(logger: GossipNode.Logger? = nil) async throws {
-    founder = try await GossipNode(.init(name: "founder", network: network, logger: logger))
-    try await founder.join()
+extension TestCluster {
+  /// Returns a cluster with the product's default timeouts and one member, `founder`. Its nodes end when the
+  /// test releases them.
+  static func bootstrapped(logger: GossipNode.Logger? = nil) async throws -> TestCluster {
+    let cluster = TestCluster(probeInterval: .seconds(1), patience: .seconds(60))
+    try await cluster.start(.init(name: "founder", logger: logger))
+    return cluster
   }
 
-  /// A node that has the founder as its contact and has not joined.
-  func node(_ name: String, data: String? = nil, logger: GossipNode.Logger? = nil) async throws -> GossipNode
+  /// Returns two members with the given settings, and otherwise the product's default timeouts.
+  static func pair(_ first: Configuration = .init(), _ second: Configuration = .init()) async throws
+    -> (GossipNode, GossipNode)
   {
-    try await GossipNode(
-      .init(
-        name: name, dataDirectory: data, contacts: [founder.localEndpoint.text], network: network,
-        logger: logger))
+    let cluster = TestCluster(probeInterval: .seconds(1), patience: .seconds(60))
+    return (try await cluster.start(.init(core: first)), try await cluster.start(.init(core: second)))
   }
 
-  func member(_ name: String, data: String? = nil) async throws -> GossipNode {
-    let node = try await node(name, data: data)
-    try await node.join()
-    return node
-  }
+  var founder: GossipNode { nodes[0] }
 
   func status(of name: String) async -> MemberStatus? { await founder.members.member(named: name)?.status }
 }
