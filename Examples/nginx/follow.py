@@ -34,6 +34,13 @@ def is_address(value: bytes) -> bool:
     return False
 
 
+@functools.lru_cache(maxsize=65536)
+def normalized(address: str) -> str:
+    """Returns the usual spelling of an address. nginx refuses some others, such as [1:2:3:4:5:6:7::]:80."""
+    host, _, port = address.rpartition(":")
+    return f"[{ipaddress.ip_address(host[1:-1]).compressed}]:{port}" if host.startswith("[") else address
+
+
 def has_halved(before: int, now: int) -> bool:
     return before - now >= max(2, now)
 
@@ -70,7 +77,10 @@ class Backends:
 
 
 def load(file: Path, addresses: set[str]) -> bool:
-    """Replaces the file, and returns whether nginx accepts its settings."""
+    """Replaces the file, and returns whether nginx's settings are valid.
+
+    `nginx -s reload` only checks them and signals the master, which may still fail, as when a port is in use.
+    """
     draft: Path = file.with_suffix(".new")
     draft.write_text("".join(f"server {address};\n" for address in sorted(addresses)))
     draft.replace(file)
@@ -83,7 +93,7 @@ def main(prefix: str, file: Path) -> None:
     node: grapevine.Node = grapevine.connect(timeout=None)
     mirror: grapevine.Mirror = node.mirror(prefix, timeout=None)
     while True:
-        found: set[str] = {value.decode() for value in mirror.values() if is_address(value)}
+        found: set[str] = {normalized(value.decode()) for value in mirror.values() if is_address(value)}
         try:
             agents: int | None = None if mirror.is_stale else len(node.members(timeout=1))
         except grapevine.Error:

@@ -1,8 +1,10 @@
 """The rules of Examples/nginx/follow.py, round by round. Each machine has one agent and one backend."""
 
 import runpy
+import sys
 
 import pytest
+from agents import PythonBed, until
 from Bed import ROOT
 
 example = runpy.run_path(str(ROOT / "Examples/nginx/follow.py"))
@@ -31,6 +33,20 @@ def test_an_address_is_accepted(value: bytes) -> None:
 def test_another_value_is_logged_once(value: bytes, caplog: pytest.LogCaptureFixture) -> None:
     assert not any(example["is_address"](value) for _ in range(2))
     assert len(caplog.records) == 1
+
+
+@pytest.mark.parametrize("value, written", [
+    ("10.0.0.4:80", "10.0.0.4:80"), ("[1:2:3:4:5:6:7::]:80", "[1:2:3:4:5:6:7:0]:80"),
+    ("[::2:3:4:5:6:7:8]:80", "[0:2:3:4:5:6:7:8]:80"), ("[FD00:0:0:0:0:0:0:000A]:80", "[fd00::a]:80")])
+def test_the_file_has_the_usual_spelling_of_an_address(
+    bed: PythonBed, value: str, written: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    (bed.home / "bin/nginx").symlink_to("/bin/true")
+    (file := bed.home / "backends.conf").touch()
+    monkeypatch.setenv("GRAPEVINE_AGENT", (agent := bed.agent()).path)
+    agent.request(f"tuple-put web/a {len(value)}", value.encode())
+    bed.spawn(sys.executable, ROOT / "Examples/nginx/follow.py", "web/", file)
+    assert until(file.read_text) == f"server {written};\n"
 
 
 def test_an_addition_is_immediate_and_a_removal_waits_one_round() -> None:
