@@ -14,7 +14,7 @@ LEFT_OUT := the agent, Redis, Python, C, actors, stores, compression, bridges, s
 
 # Programs that tests start. Only root can run the tests that need nftables and curl.
 TEST_PACKAGES = chromium clojure git iproute2 libdata-json-clojure libc-ares2 libevent-2.1-7 libreadline8 libxml2 openssl python3 python3-redis \
-  gunicorn mypy python3-cbor2 python3-gevent python3-pytest python3-uvicorn python3-werkzeug \
+  gunicorn mypy python3-cbor2 python3-freezegun python3-gevent python3-pytest python3-uvicorn python3-werkzeug \
   curl redis-tools sqlite3 tzdata $(if $(filter 0,$(shell id -u)),nftables)
 
 # With ONLY, the tools are installed if a chosen module outside the library has a test that skips itself without a tool.

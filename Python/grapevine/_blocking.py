@@ -18,6 +18,7 @@ import types
 from collections.abc import Callable, Coroutine
 from typing import Any
 
+from ._clock import monotonic
 from ._protocol import Unconfirmed
 from ._runner import Bell, Result, Work
 
@@ -74,7 +75,7 @@ class _Bell:
 
     async def wait(self, deadline: float) -> bool:
         process, pause = os.getpid(), _SHORTEST_PAUSE
-        while not self._has_rung and (rest := deadline - time.monotonic()) > 0:
+        while not self._has_rung and (rest := deadline - monotonic()) > 0:
             self._lock.acquire(timeout=min(rest, pause))
             pause = min(2 * pause, _LONGEST_PAUSE)
             if _background.get() == "greenlet" and process != os.getpid():
@@ -93,7 +94,7 @@ class BlockingRunner:
         process: int = os.getpid() if kind == "greenlet" else 0
         poll = _native.poll if kind == "thread" else getattr(select, "poll", None)
         while True:
-            rest: float = deadline - time.monotonic()
+            rest: float = deadline - monotonic()
             # poll(2) takes milliseconds as an int.
             rest = 0 if rest < 0 else rest if rest < 86_400 else 86_400
             is_ready: object = False
@@ -110,7 +111,7 @@ class BlockingRunner:
                 raise _Forked
             if is_ready:
                 return True
-            if time.monotonic() >= deadline:
+            if monotonic() >= deadline:
                 return False
 
     def bell(self) -> Bell:

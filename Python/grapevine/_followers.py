@@ -2,10 +2,10 @@
 
 import functools
 import os
-import time
 from collections.abc import Awaitable, Callable
 from typing import Any, NamedTuple
 
+from ._clock import monotonic
 from ._link import log
 from ._runner import Runner, deadline_after, wait_until
 from ._streams import AsyncStream
@@ -45,7 +45,7 @@ class Followers:
         self.is_stopped = True
         own: set[object] = {self._runner.caller()}
         # The other half of the time is for the handover of a started agent.
-        deadline = deadline_after(min((deadline - time.monotonic()) / 2, _CLOSE_TIMEOUT))
+        deadline = deadline_after(min((deadline - monotonic()) / 2, _CLOSE_TIMEOUT))
         if not await wait_until(lambda: self._busy <= own, self._runner, deadline):
             log.warning("the node closes while a function of follow still runs")
 

@@ -1,11 +1,11 @@
 """The connections of a node to its agent, and the rule for repeating a request."""
 
 import logging
-import time
 import weakref
 from collections.abc import Awaitable, Callable
 
 from . import _search
+from ._clock import monotonic
 from ._connection import Connection, NotSent, no_forks
 from ._gate import Gate
 from ._protocol import Answer, Error, Line, Unavailable, Unconfirmed, checked, request
@@ -112,9 +112,9 @@ class Link:
             except OSError as error:
                 self.check_open()
                 self.while_away(error)
-                if time.monotonic() >= deadline:
+                if monotonic() >= deadline:
                     raise Unavailable(self.describe(error)) from None
-            await self.runner.wait(min(deadline, time.monotonic() + PAUSE))
+            await self.runner.wait(min(deadline, monotonic() + PAUSE))
 
     def describe(self, error: OSError) -> str:
         return f"no agent is ready at {self.path}: {error.strerror or error}" if self.path else str(error)

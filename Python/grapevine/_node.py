@@ -2,7 +2,6 @@
 
 import os
 import sys
-import time
 import weakref
 from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING, Any, Literal
@@ -10,6 +9,7 @@ from typing import TYPE_CHECKING, Any, Literal
 from . import _feeds as feeds
 from . import _protocol as protocol
 from ._blocking import BlockingRunner
+from ._clock import monotonic
 from ._feeds import Change, Event, Feed
 from ._followers import Follower, Followers
 from ._held import HeldTuples
@@ -114,7 +114,7 @@ class AsyncNode:
         members, = await self._link.ask([b"members\n"], deadline, None)
         is_alone: bool = all("self" in line for line in members if "status" in line)
         listener: feeds.Listener = feeds.Listener(() if topics == ("",) else topics, history, is_alone)
-        return await self._stream(listener, deadline - time.monotonic())
+        return await self._stream(listener, deadline - monotonic())
 
     async def ask(
         self, question: Data, *, to: str | Iterable[str] | None = None, tag: str | None = None,

@@ -5,8 +5,8 @@ marks. Their numbers and ages separate them. The gap `restart` stands for those 
 """
 
 import math
-from time import monotonic, time
 
+from ._clock import monotonic, time
 from ._protocol import Line
 
 # Milliseconds by which `sentAt` may be wrong. Chosen here: `DatedMessage.sentAt` states about 100.

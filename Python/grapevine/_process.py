@@ -6,7 +6,6 @@ import os
 import shutil
 import signal
 import sysconfig
-import time
 from collections.abc import Callable, Mapping
 from io import FileIO
 from pathlib import Path
@@ -15,6 +14,7 @@ from typing import Any
 from . import _options
 from ._blocking import BlockingRunner, finish
 from ._child import Child
+from ._clock import time
 from ._link import PAUSE, log
 from ._protocol import Answer, Error, Unavailable
 from ._runner import Runner, deadline_after, wait_until
@@ -96,7 +96,7 @@ class AgentProcess:
         def step() -> bool:
             record: dict[str, Any] = self._seat.read()
             is_wanted: bool = bool(self._lifeline) and not record.get("is_ended")
-            is_due: bool = abs(time.time() - record.get("time", 0)) >= _START_INTERVAL
+            is_due: bool = abs(time() - record.get("time", 0)) >= _START_INTERVAL
             if not is_wanted or not is_due or self._seat.has_agent():
                 return False
             self._spawn(record)
@@ -207,7 +207,7 @@ class AgentProcess:
     def _spawn(self, last: dict[str, Any]) -> None:
         # A restart must find the same files, whichever process does it.
         directory: str = last["directory"] if os.path.isdir(last.get("directory", "")) else self._directory
-        record: dict[str, Any] = {"options": self._options, "directory": directory, "time": time.time()}
+        record: dict[str, Any] = {"options": self._options, "directory": directory, "time": time()}
         self._hold(self._seat.lifeline())
         self._seat.write(record)
         # If the port is taken or the neighbours are gone, the following start has only the user's options.

@@ -7,9 +7,10 @@ coroutine on the caller's thread. `aio` has the runner for asyncio.
 import _thread
 import math
 import threading
-import time
 from collections.abc import Callable, Coroutine
 from typing import Any, Protocol, TypeVar
+
+from ._clock import monotonic
 
 Result = TypeVar("Result")
 Work = Callable[[], Coroutine[Any, Any, None]]
@@ -19,7 +20,7 @@ native_lock: "Callable[[], threading.RLock]" = getattr(_thread, "RLock")
 
 
 def deadline_after(timeout: float | None) -> float:
-    return math.inf if timeout is None else time.monotonic() + timeout
+    return math.inf if timeout is None else monotonic() + timeout
 
 
 class Bell(Protocol):
@@ -66,7 +67,7 @@ async def wait_until(
 ) -> bool:
     """Returns False at the deadline."""
     while not condition():
-        if time.monotonic() >= deadline:
+        if monotonic() >= deadline:
             return False
         await runner.wait(min(deadline, deadline_after(pause)))
     return True

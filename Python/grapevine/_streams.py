@@ -1,10 +1,10 @@
 """Events that continue across restarts of the agent, and the mapping that follows a watch."""
 
-import time
 import weakref
 from collections.abc import Callable, ItemsView, Iterator, Mapping, ValuesView
 from typing import Any, Generic
 
+from ._clock import monotonic
 from ._connection import Connection, Silent
 from ._feeds import Event, Feed, Watch
 from ._link import Link, log
@@ -45,7 +45,7 @@ class AsyncStream(Generic[Event]):
                     raise
             finally:
                 self._has_reader = False
-            if not self._feed.events and time.monotonic() >= deadline:
+            if not self._feed.events and monotonic() >= deadline:
                 raise TimeoutError("timed out waiting for an event")
         raise StopAsyncIteration
 

@@ -1,13 +1,17 @@
 """The calls of `grapevine` for asyncio. They use the running event loop, and no thread."""
 
 import asyncio
+import contextlib
 import math
 import os
+import threading
 import time
 from collections.abc import Callable, Coroutine
+from types import BuiltinFunctionType
 from typing import Any
 
 from . import _node
+from ._clock import monotonic
 from ._link import log
 from ._node import TIMEOUT, AsyncNode
 from ._runner import Bell, Result, Work
@@ -21,12 +25,46 @@ def _settle(future: asyncio.Future[bool], result: bool) -> None:
         future.set_result(result)
 
 
+class _Timer:
+    """Calls a function on the running event loop at a deadline of the real clock."""
+
+    def __init__(self, deadline: float, function: Callable[[], None]) -> None:
+        self._loop: asyncio.AbstractEventLoop = asyncio.get_running_loop()
+        self._deadline: float = deadline
+        self._function: Callable[[], None] | None = function
+        self._handle: asyncio.TimerHandle | threading.Timer = self._schedule()
+
+    def cancel(self) -> None:
+        self._function = None
+        self._handle.cancel()
+
+    def _schedule(self) -> asyncio.TimerHandle | threading.Timer:
+        # An event loop reads `time.monotonic`, so its timers never fire once freezegun has replaced that.
+        if isinstance(time.monotonic, BuiltinFunctionType):
+            return self._loop.call_later(self._deadline - monotonic(), self._fire)
+        thread: threading.Timer = threading.Timer(min(self._deadline - monotonic(), 86_400), self._wake_loop)
+        thread.daemon = True
+        thread.start()
+        return thread
+
+    def _wake_loop(self) -> None:
+        # The loop may have been closed.
+        with contextlib.suppress(RuntimeError):
+            self._loop.call_soon_threadsafe(self._fire)
+
+    def _fire(self) -> None:
+        if self._function and monotonic() < self._deadline:
+            # The loop's clock jumps when a test freezes it.
+            self._handle = self._schedule()
+        elif self._function:
+            self._function()
+
+
 async def _until(future: asyncio.Future[bool], deadline: float) -> bool:
     """Returns False at the deadline. Before Python 3.12, `wait_for` can swallow a cancellation."""
     if deadline == math.inf:
         return await future
-    timer: asyncio.TimerHandle = future.get_loop().call_later(
-        deadline - time.monotonic(), _settle, future, False)
+    timer: _Timer = _Timer(deadline, lambda: _settle(future, False))
     try:
         return await future
     finally:
@@ -82,7 +120,7 @@ class _Runner:
                 if isinstance(error, Exception):
                     log.error("background work was interrupted", exc_info=error)
                 self._paused.append(work)
-                task.get_loop().call_later(1, self.resume)
+                _Timer(monotonic() + 1, self.resume)
 
         if self._process != os.getpid():
             self._process, self._tasks = os.getpid(), set()

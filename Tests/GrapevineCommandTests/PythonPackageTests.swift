@@ -5,7 +5,9 @@ import TestSupport
 import Testing
 
 #if os(Linux)
-  private let modules: [String] = ["pytest", "gunicorn", "uvicorn", "gevent", "werkzeug", "mypy", "cbor2"]
+  private let modules: [String] = [
+    "pytest", "gunicorn", "uvicorn", "gevent", "werkzeug", "mypy", "cbor2", "freezegun",
+  ]
   private let hasPytest = modules.allSatisfy {
     FileManager.default.fileExists(atPath: "/usr/lib/python3/dist-packages/" + $0)
   }
@@ -15,7 +17,8 @@ import Testing
     /// Each start of pytest costs as much as a short file.
     @Test(arguments: [
       ["calls", "restarts", "asyncio"], ["processes", "hold", "group", "pages"], ["holders", "checks"],
-      ["discovery", "follower"], ["sharing", "listening", "interruptions", "lifetimes", "package"],
+      ["discovery", "follower", "clocks"],
+      ["sharing", "listening", "interruptions", "lifetimes", "package"],
     ])
     func `pytest passes`(files: [String]) throws {
       let tests = files.map {
