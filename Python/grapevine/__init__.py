@@ -204,6 +204,8 @@ def start(
     Keywords are the options of `grapevine agent`, such as `join=["10.0.0.4:7946"]`, `tag={"role": "web"}` or
     `compress=True`. `program` is the path of the command.
 
-    Calls of one user with a fixed port and equal options share one agent, until the last one has ended.
+    Calls of one user with the same fixed port share one agent, until the last one has ended. They may differ
+    in `join`, `tag`, `topic` and `log_level`, for which the newest call takes effect. A call whose command
+    has a higher version upgrades the agent.
     """
     return Node(finish(_node.start(BlockingRunner(), program, timeout, options)))

@@ -7,6 +7,7 @@ thread, and miss the end of a child that a server such as gunicorn has reaped.
 import contextlib
 import functools
 import logging
+import math
 import os
 import posix
 import re
@@ -14,9 +15,14 @@ import signal
 from io import FileIO
 from pathlib import Path
 
+from . import _environment, _options
 from ._link import log
+from ._protocol import Unavailable
+from ._runner import Runner, deadline_after, wait_until
 
 _LOG_LINE: re.Pattern[str] = re.compile(r"\d[^a-z]* (error|warning|info|debug) (.*)")
+# Seconds for a command such as `grapevine --version`. Chosen here: a check may wait for a name server.
+_RUN_TIMEOUT: float = 30
 
 # An agent may outlive the node that has spawned it. The next start reaps it.
 _unreaped: "set[Child]" = set()
@@ -33,10 +39,10 @@ def _inheritable() -> list[int]:
     return found
 
 
-def _spawn(command: list[str], actions: list[tuple[object, ...]]) -> int:
+def _spawn(command: list[str], environment: dict[str, str], actions: list[tuple[object, ...]]) -> int:
     """Starts a process that does not get the terminal's Ctrl-C."""
     spawn = functools.partial(
-        posix.posix_spawnp, command[0], command, dict(os.environ), file_actions=actions, setsigmask=(),
+        posix.posix_spawnp, command[0], command, environment, file_actions=actions, setsigmask=(),
         setsigdef=(signal.SIGPIPE, signal.SIGXFSZ))
     try:
         return spawn(setsid=True)
@@ -46,9 +52,11 @@ def _spawn(command: list[str], actions: list[tuple[object, ...]]) -> int:
 
 
 class Child:
-    def __init__(self, command: list[str], directory: str, source: Path) -> None:
+    def __init__(self, command: list[str], directory: str, source: Path | None) -> None:
+        """Starts an agent that reads `source`. Without that, it starts a command whose output is wanted."""
         for child in _unreaped.copy():
             child.has_ended()
+        options: str = " ".join([*command, _options.config_text(command, directory)])
         if not os.path.samefile(directory, "."):
             command = ["/bin/sh", "-c", 'cd "$0" && exec "$@"', directory, *command]
         reader, writer = os.pipe()
@@ -58,9 +66,11 @@ class Child:
         self._complaint: str = ""
         self._code: int | None = None
         try:
-            self.pid: int = _spawn(command, [
-                (os.POSIX_SPAWN_DUP2, writer, 2), (os.POSIX_SPAWN_OPEN, 0, source, os.O_RDONLY, 0),
-                (os.POSIX_SPAWN_OPEN, 1, os.devnull, os.O_WRONLY, 0),
+            self.pid: int = _spawn(command, _environment.for_agent(options), [
+                (os.POSIX_SPAWN_DUP2, writer, 2),
+                (os.POSIX_SPAWN_OPEN, 0, source or os.devnull, os.O_RDONLY, 0),
+                (os.POSIX_SPAWN_OPEN, 1, os.devnull, os.O_WRONLY, 0) if source
+                else (os.POSIX_SPAWN_DUP2, 2, 1),
                 *[(os.POSIX_SPAWN_CLOSE, descriptor) for descriptor in _inheritable()]])
         except BaseException:
             self.close()
@@ -84,6 +94,13 @@ class Child:
             _unreaped.discard(self)
         return True
 
+    def kill(self) -> None:
+        if not self.has_ended():
+            os.kill(self.pid, signal.SIGKILL)
+
+    def output(self) -> str:
+        return (self._log.read(1 << 16) or b"").decode(errors="replace").strip()
+
     def forward_log(self) -> None:
         # Another thread may have closed the pipe.
         with contextlib.suppress(ValueError, OSError):
@@ -98,3 +115,15 @@ class Child:
     def close(self) -> None:
         """Stops reading the log. The agent continues."""
         self._log.close()
+
+
+async def run(command: list[str], directory: str, runner: Runner, deadline: float = math.inf) -> str:
+    """Returns the output and errors of a short command. A server that reaps children hides the exit code."""
+    with contextlib.closing(Child(command, directory, None)) as child:
+        try:
+            deadline = min(deadline, deadline_after(_RUN_TIMEOUT))
+            if not await wait_until(child.has_ended, runner, deadline, 0.003):
+                raise Unavailable(f"'{' '.join(command[:3])}' has not finished in time")
+            return child.output()
+        finally:
+            child.kill()

@@ -327,11 +327,16 @@ async def start(
     runner: Runner, program: str | os.PathLike[str] | None, timeout: float | None, options: dict[str, object]
 ) -> AsyncNode:
     # Its imports would double the time of `import grapevine`.
-    from ._process import AgentProcess
+    from . import _options, _process, _shared
 
-    process, deadline = AgentProcess(program, options), deadline_after(timeout)
+    deadline: float = deadline_after(timeout)
+    process: AgentProcess = (
+        _shared.SharedAgent(program, options, runner) if _options.address(options)[1]
+        else _process.AgentProcess(program, options, os.getcwd()))
     await process.begin(runner, deadline)
-    return await AsyncNode(runner, process.path, process)._open(deadline)
+    node: AsyncNode = await AsyncNode(runner, process.path, process)._open(deadline)
+    process.did_start()
+    return node
 
 
 def _continue_in_fork() -> None:

@@ -2,11 +2,14 @@
 
 import contextlib
 import re
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from pathlib import Path
 
 # The words of the command line for each keyword.
 Options = dict[str, list[str]]
+
+# The keywords in which calls that share an agent may differ.
+CHANGEABLE: tuple[str, ...] = ("join", "tag", "topic", "log_level")
 
 
 def parse(keywords: Mapping[str, object]) -> Options:
@@ -31,6 +34,29 @@ def address(keywords: Mapping[str, object]) -> tuple[str, int]:
             bind = re.findall(r"(?m)^\s*bind[ \t]+(\S+)", Path(str(keywords["config"])).read_text())[-1]
     host, _, port = bind.rpartition(":")
     return host, int(port) if port.isdecimal() and not bind.startswith("unix:") else 0
+
+
+def config_text(words: Iterable[str], directory: str) -> str:
+    """Returns the content of the `--config` files of a command line."""
+    texts: list[str] = []
+    for word in words:
+        if word.startswith("--config="):
+            with contextlib.suppress(OSError, ValueError):
+                texts.append(Path(directory, word.partition("=")[2]).read_text("utf-8-sig"))
+    return "\n".join(texts)
+
+
+def effective(options: Options, directory: str) -> dict[str, str]:
+    """Returns the last value of each option by its keyword, including the options of `config`."""
+    lines: list[tuple[str, str]] = re.findall(
+        r"(?m)^[ \t]*(?:--)?([a-z-]+)[ \t=]+(.*\S)", config_text(options.get("config", []), directory))
+    values: dict[str, str] = {name.replace("-", "_"): value.strip("\"'“”„") for name, value in lines}
+    return values | {name: words[-1].partition("=")[2] for name, words in options.items() if words}
+
+
+def can_share(running: Options, wanted: Options) -> bool:
+    ignored: Options = dict.fromkeys(CHANGEABLE, [])
+    return not difference(running | ignored, wanted | ignored)
 
 
 def difference(running: Options, wanted: Options) -> str:

@@ -3,6 +3,7 @@
 import atexit
 import contextlib
 import os
+import re
 import shutil
 import signal
 import sysconfig
@@ -15,8 +16,10 @@ from . import _options
 from ._blocking import BlockingRunner, finish
 from ._child import Child
 from ._clock import time
-from ._link import PAUSE, log
-from ._protocol import Answer, Error, Unavailable
+from ._connection import Connection
+from ._link import PAUSE, Link, log
+from ._plan import Plan, command_line
+from ._protocol import Answer, Error, Line, Unavailable
 from ._runner import Runner, deadline_after, wait_until
 from ._search import is_living
 from ._seat import Seat, namespace
@@ -25,10 +28,22 @@ from ._seat import Seat, namespace
 _START_INTERVAL: float = 1
 # Seconds that an exiting program waits for its agent's handover. Chosen here: five times the agent's timeout.
 _EXIT_TIMEOUT: float = 10
+_UNSHARED: str = (
+    ". If another process has started that agent, the two cannot share it, because they run as different "
+    "users or differ in XDG_RUNTIME_DIR or /tmp, as under systemd's PrivateTmp=true: run the agent as a "
+    "service, and use connect")
+
+
+async def ask_once(runner: Runner, path: str, request: bytes, deadline: float) -> Answer:
+    """Sends a request on a new connection, also to an agent that is not ready."""
+    with contextlib.closing(Connection(runner, path)) as connection:
+        return (await connection.ask([request], deadline))[0]
 
 
 class AgentProcess:
-    def __init__(self, program: str | os.PathLike[str] | None, options: Mapping[str, object]) -> None:
+    def __init__(
+        self, program: str | os.PathLike[str] | None, options: Mapping[str, object], directory: str
+    ) -> None:
         found: str | None = os.fspath(program) if program else (
             shutil.which("grapevine", path=sysconfig.get_path("scripts")) or shutil.which("grapevine"))
         if not found:
@@ -38,15 +53,12 @@ class AgentProcess:
         control: str | None = os.path.abspath(str(options["control"])) if options.get("control") else None
         self.path: str = control or str(self._seat.socket)
         self._options = _options.parse({"log_level": "warning", **options, "control": control})
-        self._command: list[str] = [
-            os.path.abspath(found) if "/" in found else found, "agent", "--exit-at-end", "--no-deliveries",
-            "--no-member-events",
-            *[word for name, words in self._options.items() if name != "control" for word in words]]
+        self._program: str = os.path.abspath(found if "/" in found else shutil.which(found) or found)
         self._has_any_port: bool = "config" not in options and str(options.get("bind", ":0")).endswith(":0")
         self._takes_contacts: bool = not options.get("wait_for_contacts")
         # The options with which the next start returns to the cluster.
         self._return: list[str] = []
-        self._directory: str = os.getcwd()
+        self._directory: str = directory
         self._starter: int = os.getpid()
         self._lifeline: FileIO | None = None
         self._child: Child | None = None
@@ -70,12 +82,24 @@ class AgentProcess:
             raise
         atexit.register(self._exit)
 
+    async def await_ready(self, runner: Runner, deadline: float) -> Line:
+        """Returns the last line of `info`, or raises the reason why the spawned agent has ended."""
+        with contextlib.closing(Link(runner, self.path)) as link:
+            link.while_away = lambda _: AgentProcess.check_start(self)
+            return (await link.ask([b"info\n"], deadline, None))[0][-1]
+
+    def did_start(self) -> None:
+        """Notes that the call of `start` has succeeded."""
+
     def remember(self, info: Answer) -> None:
         """Notes the agent's port and neighbours. Without them, a restarted founder stays alone."""
         contacts: list[str] = [f"--join={line['address']}" for line in info if "neighbour" in line]
         self._return = [f"--bind={info[-1]['bound']}"] * self._has_any_port + contacts * self._takes_contacts
         self._seat.touch()
         self._forward_log()
+        if child := self._child:
+            # This reaps an agent that another process has replaced.
+            child.has_ended()
 
     def check_start(self) -> None:
         """Raises the reason why the agent has ended. If another process had spawned it, this one tries."""
@@ -84,11 +108,14 @@ class AgentProcess:
         has_ended: bool = self._child.has_ended()
         self._forward_log()
         if has_ended:
+            # The caller does not know the settings file.
+            place: str = re.escape(str(self._seat.settings)) + r":\d+: "
+            complaint: str = re.sub(place, "", self._child.complaint)
             # Only the system knows which addresses of one port exclude each other.
-            if "in use" in self._child.complaint:
+            if "in use" in complaint:
                 for seat in self._seat.neighbours(f"start-{self._port}-"):
-                    self._compare(seat, f"{self._child.complaint}; ")
-            raise Error(self._child.complaint)
+                    self._compare(seat, f"{complaint}; ")
+            raise Error(complaint + _UNSHARED * (f":{self._port} is in use" in complaint))
 
     def restart(self) -> None:
         """Starts the agent if it has ended."""
@@ -99,7 +126,7 @@ class AgentProcess:
             is_due: bool = abs(time() - record.get("time", 0)) >= _START_INTERVAL
             if not is_wanted or not is_due or self._seat.has_agent():
                 return False
-            self._spawn(record)
+            self._spawn(self._plan(), self._agents_directory())
             return True
 
         self._forward_log()
@@ -178,10 +205,28 @@ class AgentProcess:
             earlier.close()
 
     def _compare(self, seat: Seat, cause: str = "") -> None:
-        if difference := _options.difference(seat.read().get("options", self._options), self._options):
+        running: _options.Options = seat.read().get("options", self._options)
+        if not _options.can_share(running, self._options):
             raise Error(
-                f"{cause}the agent on port {self._port} was started with other options ({difference}): "
-                "use the same ones, or end its programs first", "options")
+                f"{cause}the agent on port {self._port} was started with other options "
+                f"({_options.difference(running, self._options)}): only join, tag, topic and log_level may "
+                "differ, so use the same ones, or stop its processes first", "options")
+
+    def _stored_plan(self) -> Plan | None:
+        """Returns the plan, unless it is left over: the package of 0.8.0 does not remove the file."""
+        plan: Plan | None = self._seat.plan()
+        return plan if plan and _options.can_share(plan.options, self._options) else None
+
+    def _plan(self) -> Plan:
+        return self._stored_plan() or Plan(self._options)
+
+    def _planned_program(self, plan: Plan) -> str:
+        return plan.program if os.access(plan.program, os.X_OK) else self._program
+
+    def _agents_directory(self) -> str:
+        """Returns the agent's working directory. A restart must find the same files, whoever does it."""
+        directory: str = self._seat.read().get("directory", "")
+        return directory if os.path.isdir(directory) else self._directory
 
     # Steps that run in turn.
 
@@ -196,7 +241,7 @@ class AgentProcess:
             if is_living(self.path):
                 raise Error(f"another agent listens at {self.path}: use connect, or choose another control")
             self._admit_group()
-            self._spawn({})
+            self._spawn(Plan(self._options, self._program), self._directory)
         return self._lifeline is not None
 
     def _admit_group(self) -> None:
@@ -204,14 +249,20 @@ class AgentProcess:
         if self._options.get("admit_group") and not self._options["control"]:
             self.path = self._seat.public_socket()
 
-    def _spawn(self, last: dict[str, Any]) -> None:
-        # A restart must find the same files, whichever process does it.
-        directory: str = last["directory"] if os.path.isdir(last.get("directory", "")) else self._directory
-        record: dict[str, Any] = {"options": self._options, "directory": directory, "time": time()}
+    def _spawn(self, plan: Plan, directory: str, program: str = "") -> None:
+        program = program or self._planned_program(plan)
+        # The field `program` tells this record from one of 0.8.0, whose agent reads no plan.
+        record: dict[str, Any] = {
+            "options": plan.options, "directory": directory, "time": time(), "program": program}
         self._hold(self._seat.lifeline())
         self._seat.write(record)
+        command: list[str] = [program, "agent", "--exit-at-end", "--no-deliveries", "--no-member-events"]
+        command += [word for words in command_line(plan.options, bool(self._port)).values() for word in words]
+        if self._port:
+            self._seat.write_plan(plan)
+            command.append(f"--config={self._seat.settings}")
         # If the port is taken or the neighbours are gone, the following start has only the user's options.
-        command, self._return = [*self._command, f"--control={self.path}", *self._return], []
+        command, self._return = [*command, f"--control={self.path}", *self._return], []
         if self._child:
             self._child.close()
         self._child = Child(command, directory, self._seat.input)

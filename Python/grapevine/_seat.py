@@ -2,23 +2,27 @@
 
 NAME.input is a FIFO, and the agent's standard input. Each process keeps it open for writing, so the input
 ends with the last of them, however that one exits. The kernel thus knows whether there are users (writers)
-and an agent (the reader). NAME.json records how the agent was started.
+and an agent (the reader). NAME.json records how the agent was started. With a fixed port, NAME.conf holds
+the plan, and a lock on NAME.lock lets one process at a time apply it. The package of 0.8.0 ignores both.
 """
 
 import contextlib
 import errno
 import fcntl
 import hashlib
+import io
 import json
 import os
 import stat
 import tempfile
+import weakref
 from collections.abc import Callable
 from io import FileIO
 from pathlib import Path
 from typing import Any
 
 from ._connection import no_forks
+from ._plan import Plan
 from ._protocol import Error
 from ._runner import Result
 
@@ -60,7 +64,9 @@ class Seat:
     def __init__(self, name: Path) -> None:
         self.input: Path = name.with_suffix(".input")
         self.socket: Path = name.with_suffix(".sock")
+        self.settings: Path = name.with_suffix(".conf")
         self._record: Path = name.with_suffix(".json")
+        self._lock: Path = name.with_suffix(".lock")
 
     @staticmethod
     def at(host: str, port: int) -> "Seat":
@@ -123,13 +129,78 @@ class Seat:
         with _open(self._record, "w", os.O_WRONLY | os.O_CREAT | os.O_TRUNC) as file:
             file.write(json.dumps(record).encode())
 
+    def plan(self) -> Plan | None:
+        try:
+            return Plan.parse(self.settings.read_text("utf-8"))
+        except FileNotFoundError:
+            return None
+
+    def write_plan(self, plan: Plan) -> None:
+        """Replaces the file in one step, because the agent reads it without a lock."""
+        draft: Path = self.settings.with_suffix(".new")
+        with io.BufferedWriter(_open(draft, "w", os.O_WRONLY | os.O_CREAT | os.O_TRUNC)) as file:
+            file.write(plan.text().encode())
+        draft.replace(self.settings)
+
+    def claim(self) -> "Claim":
+        return Claim(self, self._lock)
+
     def touch(self) -> None:
         """Protects the files from cleaners, which go by age (tmpfiles.d(5))."""
         with contextlib.suppress(OSError):
             os.utime(self.input)
             os.utime(self._record)
+            os.utime(self.settings)
 
     def remove_if_unused(self) -> None:
         if not self.has_users() and not self.has_agent():
-            for path in self.socket, self._record, self.input:
+            for path in self.socket, self._record, self.settings, self._lock, self.input:
                 path.unlink(missing_ok=True)
+
+
+class Claim:
+    """The right to change a seat's agent. It ends with the process, and no fork inherits it."""
+
+    def __init__(self, seat: Seat, lock: Path) -> None:
+        self.is_held: bool = False
+        self._seat: Seat = seat
+        self._reader: FileIO | None = None
+        with no_forks():
+            self._lock: FileIO = _open(lock, "w", os.O_WRONLY | os.O_CREAT)
+            _claims.add(self)
+
+    def acquire(self) -> bool:
+        with contextlib.suppress(BlockingIOError):
+            fcntl.flock(self._lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            self.is_held = True
+        return self.is_held
+
+    def delay_restarts(self) -> bool:
+        """Opens the FIFO as an agent does, so that other processes, also of 0.8.0, start none. In turn."""
+        self._reader = _open(self._seat.input, "r", os.O_RDONLY)
+        return True
+
+    def sees_agent(self) -> bool:
+        """Whether a real agent reads the FIFO, after `delay_restarts`. In turn."""
+        if self._reader:
+            self._reader.close()
+        try:
+            return self._seat.has_agent()
+        finally:
+            self.delay_restarts()
+
+    def close(self) -> None:
+        if self._reader:
+            self._reader.close()
+        self._lock.close()
+
+
+_claims: "weakref.WeakSet[Claim]" = weakref.WeakSet()
+
+
+def _close_inherited() -> None:
+    for claim in list(_claims):
+        claim.close()
+
+
+os.register_at_fork(after_in_child=_close_inherited)

@@ -17,7 +17,7 @@ import Testing
     /// Each start of pytest costs as much as a short file.
     @Test(arguments: [
       ["calls", "restarts", "asyncio"], ["processes", "hold", "group", "pages"], ["holders", "checks"],
-      ["discovery", "follower", "clocks"],
+      ["discovery", "follower", "clocks"], ["deploys"],
       ["sharing", "listening", "interruptions", "lifetimes", "package"],
     ])
     func `pytest passes`(files: [String]) throws {

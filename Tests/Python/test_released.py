@@ -1,19 +1,23 @@
 """The package and `tuples hold` beside releases. `make upgrade` runs this file, and names their agents."""
 
 import json
+import os
 import shutil
 import signal
 import subprocess
 import sys
 from pathlib import Path
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import pytest
-from agents import PATIENCE, PythonBed, host, until
+from agents import PATIENCE, PythonBed, host, once_served, until
 from Bed import ROOT, Agent
+from deploys import Worker, check_tuples
 from holders import KINDS, Holder, is_written_by
+from test_sharing import info
 
 import grapevine
+from grapevine._seat import Seat
 
 # A release's own tests are the programs that were written for its package.
 SAMPLES: list[str] = ["test_pages.py::test_the_samples_of_python_run"]
@@ -184,6 +188,102 @@ def test_a_released_package_and_this_one_share_an_agent(
             program.communicate("\n", PATIENCE)
             assert program.returncode == 0
     until(lambda: not Path(path).exists())
+
+
+def unpacked(bed: PythonBed, release: Release) -> Path:
+    (tree := bed.home / "released").mkdir()
+    release.unpack(tree)
+    return tree
+
+
+@pytest.mark.parametrize("data", [None, "data"])
+def test_a_deploy_upgrades_the_agent_of_a_released_package_and_corrects_its_restart(
+    bed: PythonBed, sharing_release: Release, data: str | None, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(bed.home)
+    # A restart right after the upgrade first tries the relay, which has left.
+    options: dict[str, Any] = {"bind": f"{host()}:7946", "data": data, "join_timeout": "3s"}
+    old = Worker(bed, unpacked(bed, sharing_release), program=sharing_release.program, tag="v=1", **options)
+
+    def is_current() -> bool:
+        status: dict[str, Any] = info(old.path)
+        return (status.get("version"), status.get("tags")) == (grapevine.__version__, {"v": "2"})
+
+    new = [bed.python("""
+        with grapevine.start(**eval(sys.argv[1]), tag="v=2", timeout=None) as node:
+            print(node.get("flag"))
+            input()
+        """, repr(options)) for _ in range(3)]
+    assert [program.stdout.readline() for program in new] == ["b'on'\n"] * 3 and is_current()
+    with grapevine.connect(old.path) as node:
+        check_tuples(node, old)
+    assert old.report()["losses"].count("disconnected") == 1
+    # Only the released package can restart the agent.
+    for program in new:
+        program.send_signal(signal.SIGSTOP)
+    os.kill(info(old.path)["process"], signal.SIGKILL)
+    until(once_served(lambda: info(old.path).get("tags") == {"v": "1"}))
+    for program in new:
+        program.send_signal(signal.SIGCONT)
+    until(once_served(is_current))
+    old.stop()
+    for program in new:
+        program.communicate("\n", PATIENCE)
+    until(lambda: not Path(old.path).exists())
+
+
+@pytest.mark.parametrize("more", [{"data": "data"}, {"topic": "news"}], ids=["data", "topic"])
+def test_a_released_worker_receives_the_messages_of_an_upgrade(
+    bed: PythonBed, sharing_release: Release, more: dict[str, str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(bed.home)
+    peer: Agent = bed.agent()
+    options: dict[str, Any] = {"bind": f"{host()}:7946", "join": peer.address, **more}
+    old = Worker(bed, unpacked(bed, sharing_release), program=sharing_release.program, **options)
+    sender = bed.python("""
+        import select
+        with grapevine.connect(sys.argv[1]) as node:
+            count = 0
+            while not select.select([0], [], [], 0.01)[0]:
+                node.broadcast("news", str(count))
+                count += 1
+                if count == 50:
+                    print("sending")
+            print(count)
+        """, peer.path)
+    sender.stdout.readline()
+    with grapevine.start(**options, timeout=None) as node:
+        assert info(node.path)["version"] == grapevine.__version__
+        count: int = int(sender.communicate("\n", PATIENCE)[0])
+        check_tuples(node, old)
+        until(lambda: sorted(old.report()["heard"]) == list(range(count)))
+
+
+def test_only_a_higher_version_replaces_the_agent(
+    bed: PythonBed, sharing_release: Release
+) -> None:
+    address: str = f"{host()}:7946"
+    old = Worker(bed, unpacked(bed, sharing_release), program=sharing_release.program, bind=address)
+    with grapevine.start(program=sharing_release.program, bind=address, join=bed.agent().address) as node:
+        until(lambda: len(node.members()) == 2)
+        assert not old.report()["losses"]
+        with grapevine.start(bind=address, timeout=None):
+            agent: int = info(old.path)["process"]
+            grapevine.start(program=sharing_release.program, bind=address, tag="v=1").close()
+            status = info(old.path)
+    assert status["process"] == agent and status["tags"] == {"v": "1"}
+    assert status["version"] == grapevine.__version__
+
+
+def test_start_opens_the_files_of_a_released_package_whose_agent_has_died(bed: PythonBed) -> None:
+    seat = Seat.at("127.77.0.26", 7946)
+    shutil.copy(ROOT / "Tests/Released/bedf0b7a/start.json", seat.input.with_suffix(".json"))
+    options: dict[str, Any] = {"bind": "127.77.0.26:7946", "tag": {"größe": "klein"}}
+    with seat.lifeline():
+        with pytest.raises(grapevine.Error, match="compress is set there"):
+            grapevine.start(**options)
+        with grapevine.start(**options, compress=True, timeout=PATIENCE) as node:
+            assert node.members()[0].tags == {"größe": "klein"}
 
 
 def test_a_running_health_check_continues_through_an_upgrade_of_its_agent(

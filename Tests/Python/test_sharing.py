@@ -21,7 +21,9 @@ def info(path: str) -> dict[str, Any]:
         connection.settimeout(PATIENCE)
         connection.connect(path)
         connection.sendall(b"info\n")
-        return json.loads(list(lines)[-1])
+        if not (answer := list(lines)):
+            raise ConnectionError("the agent has exited")
+        return json.loads(answer[-1])
 
 
 def test_racing_starts_share_an_agent_that_any_survivor_restarts(bed: PythonBed) -> None:

@@ -1,0 +1,327 @@
+"""An agent with a fixed port, which follows the newest call of `start` while older processes still use it.
+
+The newest call stores its options as the plan. Any process then makes the agent match the plan, one process
+at a time. SIGHUP applies tags, topics and the log level, and the request `join` contacts new seeds, so no
+connection closes. The agent is replaced only for a higher version, or if it cannot reload a changed value.
+Every restart uses the plan. A process of 0.8.0 knows no plan, so its restart is corrected afterwards.
+"""
+
+import contextlib
+import os
+import re
+import signal
+from collections.abc import Mapping
+from typing import Any
+
+from . import _options
+from ._blocking import BlockingRunner, finish
+from ._child import run
+from ._clock import monotonic
+from ._connection import Connection, Silent
+from ._link import PAUSE, log
+from ._options import Options
+from ._plan import Plan, command_line
+from ._process import AgentProcess, ask_once
+from ._protocol import Answer, Error, Line, Unavailable, request
+from ._relay import leave, local_address, relay
+from ._runner import Runner, deadline_after, wait_until
+from ._seat import Claim, namespace
+
+# Seconds for the agent to leave, or to become ready. Chosen here: as long as systemd allows a service.
+_TIMEOUT: float = 90
+# Seconds to wait for the effect of a reload, and for new seeds. Chosen here: both need milliseconds.
+_CHANGE_TIMEOUT: float = 2
+
+
+class SharedAgent(AgentProcess):
+    def __init__(
+        self, program: str | os.PathLike[str] | None, options: Mapping[str, object], runner: Runner
+    ) -> None:
+        super().__init__(program, options, os.getcwd())
+        self._runner: Runner = runner
+        self._is_updating: bool = False
+        self._is_closing: bool = False
+        self._is_closed: bool = False
+        # The plan that this call has replaced, for as long as the call can still fail.
+        self._earlier: Plan | None = None
+        # The agent's run and the plan of the last update, which is not repeated if it fails.
+        self._attempted: object = None
+
+    async def begin(self, runner: Runner, deadline: float) -> None:
+        await super().begin(runner, deadline)
+        if self._child:
+            return
+        try:
+            await self._check_options(deadline)
+            if not await self._repeat(self._propose, runner, deadline):
+                raise Unavailable(f"another process holds the lock of the agent at {self.path}")
+            # In the background, a timeout or Ctrl-C cannot stop a replacement halfway.
+            self._begin_update(self._program)
+            await self._await_update(deadline_after((deadline - monotonic()) / 2))
+        except BaseException:
+            await self.stop(runner, deadline_after(_CHANGE_TIMEOUT))
+            raise
+
+    def did_start(self) -> None:
+        self._earlier = None
+
+    def check_start(self) -> None:
+        if not self._is_updating:
+            super().check_start()
+
+    def remember(self, info: Answer) -> None:
+        super().remember(info)
+        with contextlib.suppress(PermissionError):
+            record, plan = self._seat.read(), self._stored_plan()
+            if plan and record and not self._is_updating and self._attempted != (info[-1]["member"], plan):
+                if "program" not in record or _options.difference(record["options"], plan.options):
+                    self._attempted = info[-1]["member"], plan
+                    self._begin_update(self._planned_program(plan))
+
+    def did_fork(self) -> None:
+        super().did_fork()
+        self._is_updating = False
+
+    async def stop(self, runner: Runner, deadline: float) -> None:
+        self._is_closing = True
+        try:
+            await self._await_update(deadline)
+            if self._earlier and not await self._is_ready(deadline):
+                await self._repeat(self._withdraw, runner, deadline)
+        finally:
+            self._is_closed = True
+            await super().stop(runner, deadline)
+
+    def _exit(self) -> None:
+        self._is_closing = True
+        # An event loop no longer runs at exit.
+        if isinstance(self._runner, BlockingRunner):
+            finish(self._await_update(deadline_after(_TIMEOUT)))
+        super()._exit()
+
+    # The plan.
+
+    async def _check_options(self, deadline: float) -> None:
+        """Raises the agent's error for invalid options, before they can harm the other processes."""
+        if _options.difference(self._seat.read().get("options", self._options), self._options):
+            names: tuple[str, ...] = (*_options.CHANGEABLE, "bind", "config", "region", "transport")
+            words: list[str] = [word for name in names for word in self._options.get(name, [])]
+            # A command that does not run at all is reported by the update.
+            with contextlib.suppress(OSError):
+                command: list[str] = [self._program, "agent", "--check", *words]
+                if fault := _fault(await run(command, self._agents_directory(), self._runner, deadline)):
+                    raise Error(fault)
+
+    def _propose(self) -> bool:
+        running: Plan = Plan(self._seat.read().get("options", self._options))
+        self._earlier = self._stored_plan() or running
+        self._seat.write_plan(self._earlier._replace(options=self._options))
+        return True
+
+    async def _is_ready(self, deadline: float) -> bool:
+        with contextlib.suppress(OSError):
+            return bool((await ask_once(self._runner, self.path, b"health\n", deadline))[-1].get("ready"))
+        return False
+
+    def _withdraw(self) -> bool:
+        """Restores the earlier options after the agent has not become ready: new seeds may be the cause."""
+        if self._earlier and (plan := self._seat.plan()) and plan.options == self._options:
+            self._seat.write_plan(plan._replace(options=self._earlier.options))
+        return True
+
+    async def _amend(self, **fields: Any) -> None:
+        def step() -> bool:
+            self._seat.write_plan(self._plan()._replace(**fields))
+            return True
+
+        await self._repeat(step, self._runner, deadline_after(_TIMEOUT))
+
+    # The update, which makes the agent match the plan.
+
+    def _begin_update(self, program: str) -> None:
+        self._is_updating = True
+        self._runner.spawn(lambda: self._update(program))
+
+    async def _await_update(self, deadline: float) -> None:
+        await wait_until(lambda: not self._is_updating, self._runner, deadline, 0.005)
+
+    async def _update(self, program: str) -> None:
+        try:
+            version: tuple[int, ...] = await self._version(program)
+            with contextlib.closing(self._seat.claim()) as claim:
+                deadline: float = deadline_after(3 * _TIMEOUT)
+                await wait_until(lambda: self._is_closing or claim.acquire(), self._runner, deadline, PAUSE)
+                if claim.is_held and (info := await self._await_agent(needs_ready=False)):
+                    await self._apply(program, version, info, claim)
+        except (Error, OSError) as error:
+            log.error("the shared agent was not updated: %s", error)
+        finally:
+            self._is_updating = False
+            if self._is_closed:
+                self._release()
+
+    async def _version(self, program: str) -> tuple[int, ...]:
+        try:
+            output: str = await run([program, "--version"], self._agents_directory(), self._runner)
+        except (Error, OSError) as error:
+            output = str(error)
+        if not (version := _parse_version(output, r"\Agrapevine ")):
+            log.error("the shared agent is not upgraded, because %s does not run: %s", program, output)
+        return version
+
+    async def _apply(self, program: str, version: tuple[int, ...], info: Answer, claim: Claim) -> None:
+        record, plan = self._seat.read(), self._plan()
+        running: tuple[int, ...] = _parse_version(info[-1]["version"])
+        is_usable: bool = version >= running and plan.refused != _identity(program)
+        await self._meet(set(plan.options.get("join", [])) - set(record["options"].get("join", [])))
+        can_reload: bool = "program" in record and record.get("namespace") == namespace("pid")
+        before, after = (
+            command_line({**options, "join": []}, can_reload)
+            for options in (record["options"], plan.options))
+        needs_restart: bool = bool(_options.difference(before, after))
+        if not needs_restart:
+            await self._reload(record, plan, info[-1]["process"] if can_reload else None)
+        if needs_restart or is_usable and version > running:
+            fallback: str = record.get("program") or _program_of(record) or self._planned_program(plan)
+            await self._replace(program if is_usable else fallback, fallback, claim)
+        elif is_usable and plan.program != program:
+            # A deploy may delete the directory of the earlier release.
+            await self._amend(program=program)
+
+    async def _await_agent(self, needs_ready: bool) -> Answer | None:
+        """Returns the agent's `info`. Returns None if this call closes, or the agent fails to start."""
+        deadline: float = deadline_after(_TIMEOUT)
+        while not self._is_closing and monotonic() < deadline:
+            with contextlib.suppress(OSError):
+                info: Answer = await ask_once(self._runner, self.path, b"info\n", deadline_after(1))
+                if "version" in info[-1] and (info[-1]["ready"] or not needs_ready):
+                    return info
+            if self._child and self._child.has_ended():
+                break
+            self.restart()
+            await self._runner.wait(deadline_after(PAUSE))
+        return None
+
+    async def _meet(self, words: set[str]) -> None:
+        """Contacts new seeds, each on its own connection. The agent keeps trying the silent ones."""
+        deadline: float = deadline_after(_CHANGE_TIMEOUT)
+        with contextlib.ExitStack() as stack:
+            connections: dict[str, Connection] = {}
+            for seed in [word.partition("=")[2] for word in words]:
+                connections[seed] = Connection(self._runner, self.path)
+                stack.callback(connections[seed].close)
+                connections[seed].send(request("join", seed))
+            for seed, connection in connections.items():
+                try:
+                    while not (lines := await connection.read(deadline)):
+                        pass
+                except Silent:
+                    log.warning("the new seed %s has not responded yet", seed)
+                    continue
+                if "error" in lines[0] and not lines[0]["error"].endswith("is this agent itself"):
+                    log.warning("the new seed %s was not joined: %s", seed, lines[0]["error"])
+
+    async def _reload(self, record: dict[str, Any], plan: Plan, process: int | None) -> None:
+        def step() -> bool:
+            # A restart in the meantime has used the plan.
+            if self._seat.read() == record:
+                if process:
+                    os.kill(process, signal.SIGHUP)
+                self._seat.write({**record, "options": plan.options})
+            return True
+
+        if not _options.difference(record["options"], plan.options):
+            return
+        await self._repeat(step, self._runner, deadline_after(_TIMEOUT))
+        # The agent confirms no reload, but its tags show one.
+        old, new = _tags(record["options"]), _tags(plan.options)
+        changed: list[str] = [key for key in {*old, *new} if old.get(key) != new.get(key)]
+        deadline: float = deadline_after(_CHANGE_TIMEOUT)
+        while monotonic() < deadline:
+            await self._runner.wait(deadline_after(PAUSE))
+            status: Line = (await ask_once(self._runner, self.path, b"info\n", deadline_after(_TIMEOUT)))[-1]
+            if all(status.get("tags", {}).get(key) == new.get(key) for key in changed):
+                return
+
+    async def _replace(self, program: str, fallback: str, claim: Claim) -> None:
+        """Restarts the agent with another command. If that command fails, the earlier one returns."""
+        options, directory = self._plan().options, self._agents_directory()
+        words: list[str] = [word for each in command_line(options, False).values() for word in each]
+        if fault := _fault(await run([program, "agent", "--check", *words], directory, self._runner)):
+            raise Error(fault)
+        if not (info := await self._await_agent(needs_ready=True)):
+            return
+        helper: Line = {}
+        async with contextlib.AsyncExitStack() as stack:
+            AgentProcess.remember(self, info)
+            contacts: list[str] = self._return
+            if "dataPath" not in info[-1] or not info[-1]["neighbours"]:
+                helper_path, helper = await stack.enter_async_context(
+                    relay(program, options, directory, info[-1], self._runner))
+                contacts = [f"--join={local_address(helper)}", *contacts]
+            await self._repeat(claim.delay_restarts, self._runner, deadline_after(_TIMEOUT))
+            with contextlib.suppress(OSError):
+                if "dataPath" in info[-1]:
+                    await ask_once(self._runner, self.path, b"leave\n", deadline_after(_TIMEOUT))
+                else:
+                    await leave(self.path, info[-1], helper_path, self._runner, deadline_after(_TIMEOUT))
+            try:
+                await self._succeed(program, contacts, claim)
+                await self._amend(program=program)
+                log.info("the shared agent was replaced by %s", program)
+            except (Error, OSError) as error:
+                log.error("%s has failed to replace the shared agent, which returns: %s", program, error)
+                await self._amend(program=fallback, refused=_identity(program))
+                await self._succeed(fallback, contacts, claim)
+        if helper:
+            with contextlib.suppress(OSError):
+                forget: bytes = request("forget", helper["id"])
+                await ask_once(self._runner, self.path, forget, deadline_after(_CHANGE_TIMEOUT))
+
+    async def _succeed(self, program: str, contacts: list[str], claim: Claim) -> None:
+        """Starts an agent as soon as the previous one has exited, and waits until it is ready."""
+
+        def step() -> bool:
+            if not self._seat.has_users():
+                raise Error("all its processes have ended")
+            if claim.sees_agent():
+                return False
+            self._return = contacts
+            self._spawn(self._plan(), self._agents_directory(), program)
+            return True
+
+        if not await self._repeat(step, self._runner, deadline_after(_TIMEOUT)):
+            raise Error("the previous agent has not exited")
+        try:
+            await self.await_ready(self._runner, deadline_after(_TIMEOUT))
+        except Unavailable:
+            if self._child:
+                self._child.kill()
+            raise
+
+
+def _fault(output: str) -> str:
+    """Returns the first problem that `agent --check` has found."""
+    return next((line for line in output.splitlines() if line.startswith("grapevine agent: ")), "")
+
+
+def _parse_version(text: str, prefix: str = "") -> tuple[int, ...]:
+    found: re.Match[str] | None = re.search(prefix + r"(\d+)\.(\d+)\.(\d+)", text)
+    return tuple(map(int, found.groups())) if found else ()
+
+
+def _identity(program: str) -> str:
+    """Returns a text that changes when the command is installed again."""
+    return f"{program} {os.stat(program).st_ctime_ns if os.path.exists(program) else 0}"
+
+
+def _program_of(record: dict[str, Any]) -> str:
+    """Returns the command of an agent that 0.8.0 has started, unless it was deleted (proc(5))."""
+    path: str = f"/proc/{record.get('pid')}/exe"
+    is_known: bool = record.get("namespace") == namespace("pid") and os.path.exists(os.path.realpath(path))
+    return os.path.realpath(path) if is_known else ""
+
+
+def _tags(options: Options) -> dict[str, str]:
+    return {key: value for key, _, value in (
+        word.removeprefix("--tag=").partition("=") for word in options.get("tag", []))}

@@ -1,0 +1,222 @@
+"""Calls of `start` with other options or a newer command, while earlier processes still use the agent."""
+
+import asyncio
+import os
+import signal
+import subprocess
+import threading
+from pathlib import Path
+from typing import Any
+
+import pytest
+from agents import PATIENCE, PythonBed, host, once_served, until
+from deploys import Worker, check_tuples, next_version
+from test_sharing import info
+
+import grapevine
+import grapevine.aio
+
+
+@pytest.fixture
+def address(bed: PythonBed, monkeypatch: pytest.MonkeyPatch) -> str:
+    monkeypatch.chdir(bed.home)
+    return f"{host()}:7946"
+
+
+def kill_and_await_restart(path: str) -> dict[str, Any]:
+    os.kill(killed := info(path)["process"], signal.SIGKILL)
+    until(once_served(lambda: (status := info(path)).get("ready") and status["process"] != killed))
+    return info(path)
+
+
+@pytest.mark.parametrize("data", [None, "data"])
+def test_changed_options_and_their_rollback_cost_a_busy_worker_nothing(
+    bed: PythonBed, address: str, data: str | None
+) -> None:
+    peer = bed.agent()
+    before: dict[str, Any] = {"bind": address, "data": data, "join": [peer.address], "tag": {"a": "1"}}
+    after = before | {"join": [peer.address, address], "tag": {"b": "2"}, "topic": "x", "log_level": "info"}
+    worker = Worker(bed, **before)
+    agent: int = info(worker.path)["process"]
+    with grapevine.connect(peer.path) as other:
+        sent, done, answers = [], threading.Event(), []
+
+        def talk() -> None:
+            while not done.is_set():
+                other.broadcast("news", str(len(sent)))
+                sent.append(len(sent))
+                answers.append([answer for _, answer in other.ask("?", within=PATIENCE)])
+
+        until(lambda: len(other.members()) == 2)
+        (talker := threading.Thread(target=talk)).start()
+        try:
+            for options in [after, before] * 3:
+                grapevine.start(**options, timeout=None).close()
+                until(lambda: [each.tags for each in other.members() if not each.is_self] == [options["tag"]])
+        finally:
+            done.set()
+            talker.join()
+    until(lambda: worker.report()["heard"] == sent)
+    report = worker.report()
+    assert not report["errors"] + report["losses"] + report["removed"] and answers == [[b"yes"]] * len(sent)
+    assert info(worker.path)["process"] == agent
+
+
+def test_topics_seeds_and_the_log_level_take_effect(
+    bed: PythonBed, address: str, caplog: pytest.LogCaptureFixture
+) -> None:
+    caplog.set_level("INFO", "grapevine")
+    peer = bed.agent()
+    with grapevine.start(bind=address, topic="old") as first, first.listen() as everything:
+        first.put("flag", "on")
+        seeds: list[str] = ["lan", f"{host()}:9", peer.address]
+        grapevine.start(bind=address, topic="new", join=seeds, log_level="info", timeout=None).close()
+        until(lambda: peer.tuples() == {"flag": "on"} and "reloaded" in caplog.text)
+        assert "seed lan was not joined" in caplog.text and ":9 has not responded" in caplog.text
+        with grapevine.connect(peer.path) as other:
+            other.broadcast("old", "")
+            other.broadcast("new", "")
+        assert everything.next(PATIENCE).topic == "new"
+
+
+@pytest.mark.parametrize("value", [
+    "", " a # b ", "-x=y", "$HOSTNAME", '"', "\"'", "\"'”", "\"'“”", "a\nname b", "😀"])
+def test_a_changed_value_stays_text(address: str, value: str) -> None:
+    with grapevine.start(bind=address, tag={"k": "old"}) as first:
+        first.put("flag", "on")
+        with grapevine.start(bind=address, tag={"k": f"a{value}", "l": value}, timeout=None) as second:
+            until(lambda: second.members()[0].tags == {"k": f"a{value}", "l": value})
+            assert second.get("flag") == b"on"
+
+
+def test_changes_keep_the_options_of_config(bed: PythonBed, address: str) -> None:
+    (bed.home / "conf").write_text(f"bind {address}\ntag a=file\ntag b=file\nlog-level debug\n")
+    with grapevine.start(config="conf", tag="a=1") as node, grapevine.start(config="conf", tag="b=2"):
+        until(lambda: node.members()[0].tags == {"a": "file", "b": "2"})
+
+
+def test_invalid_options_raise_and_change_nothing(address: str) -> None:
+    with pytest.raises(grapevine.Error, match="^grapevine agent: --log-level"):
+        grapevine.start(bind=address, log_level="loud")
+    with grapevine.start(bind=address, tag="a=1") as node:
+        for options in {"log_level": "loud"}, {"join": "no port"}, {"tag": {"a": "x" * 300}}, {"topic": ""}:
+            with pytest.raises(grapevine.Error, match="^grapevine agent: "):
+                grapevine.start(bind=address, **options)
+        assert kill_and_await_restart(node.path)["tags"] == {"a": "1"}
+
+
+def test_an_earlier_worker_restarts_the_agent_with_the_newest_options(bed: PythonBed, address: str) -> None:
+    with grapevine.start(bind=address, tag="v=1") as node:
+        workers = [
+            bed.python("grapevine.start(bind=sys.argv[1], tag='v=2', timeout=None)", address)
+            for _ in range(4)]
+        assert [worker.wait(PATIENCE) for worker in workers] == [0] * 4
+        assert kill_and_await_restart(node.path)["tags"] == {"v": "2"}
+
+
+def test_a_corrected_seed_reaches_an_agent_that_is_still_joining(bed: PythonBed, address: str) -> None:
+    waiting = bed.python(f"""
+        grapevine.start(bind=sys.argv[1], join="{host()}:9", join_timeout="forever", timeout=None)
+        """, address)
+    until(lambda: list(bed.home.glob("run/grapevine/start-*.sock")))
+    grapevine.start(bind=address, join=bed.agent().address, join_timeout="forever", timeout=PATIENCE).close()
+    assert waiting.wait(PATIENCE) == 0
+
+
+def test_seeds_with_which_the_agent_cannot_start_are_withdrawn(bed: PythonBed, address: str) -> None:
+    worker = Worker(bed, bind=address, data="data", join_timeout="1s")
+    worker.process.send_signal(signal.SIGSTOP)
+    os.kill(info(worker.path)["process"], signal.SIGKILL)
+    with pytest.raises(grapevine.Error, match="no seed responded"):
+        grapevine.start(bind=address, data="data", join_timeout="1s", join=f"{host()}:9", timeout=PATIENCE)
+    worker.process.send_signal(signal.SIGCONT)
+    until(once_served(lambda: info(worker.path).get("ready")))
+
+
+@pytest.mark.parametrize("kind", ["lone", "data", "secured", "cluster"])
+def test_an_upgrade_keeps_every_tuple(bed: PythonBed, address: str, kind: str) -> None:
+    options: dict[str, Any] = {"bind": address, "name": "shared"}
+    if kind in ("data", "cluster"):
+        # The seed is gone by the time of the upgrade.
+        options |= {"data": "data", "join": (seed := bed.agent()).address}
+    if kind == "secured":
+        subprocess.run([bed.program, "keygen", "keys"], check=True)
+        subprocess.run([bed.program, "keygen", "--identity", "identity"], check=True)
+        (bed.home / "conf").write_text('cluster = "my shop"\n--identity identity\nvalue-limit 100\n')
+        options |= {"keys": "keys", "config": "conf"}
+    worker = Worker(bed, **options)
+    if kind == "cluster":
+        bed.agent()
+    if "join" in options:
+        seed.stop()
+    before: dict[str, Any] = info(worker.path)
+    with grapevine.start(**options, program=next_version(bed), timeout=None) as node:
+        assert info(node.path)["process"] != before["process"]
+        check_tuples(node, worker)
+        until(lambda: len(node.members()) == 1 + (kind == "cluster"))
+        assert info(node.path)["counts"]["left"] <= ("join" in options) and not info(node.path)["cutOff"]
+    worker.stop()
+
+
+def test_an_upgrade_continues_after_its_call_was_cancelled(bed: PythonBed, address: str) -> None:
+    worker = Worker(bed, bind=address)
+    agent: int = info(worker.path)["process"]
+    program: str = next_version(bed, 'case "$*" in *--config=*) :>begun; esac')
+
+    async def cancel() -> None:
+        call = asyncio.create_task(grapevine.aio.start(bind=address, program=program, timeout=None))
+        while not Path("begun").exists():
+            await asyncio.sleep(0.001)
+        call.cancel()
+        for result in await asyncio.gather(call, return_exceptions=True):
+            if not isinstance(result, BaseException):
+                await result.close()
+
+    asyncio.run(cancel())
+    with grapevine.connect(worker.path, timeout=PATIENCE) as node:
+        check_tuples(node, worker)
+        assert info(node.path)["process"] != agent
+
+
+@pytest.mark.parametrize("fault, restarts", [
+    ("exit 1", 0), ('case "$*" in *--config=*) exit 1; esac', 1)], ids=["always", "in the agent's place"])
+def test_a_command_that_fails_leaves_the_earlier_agent_in_service(
+    bed: PythonBed, address: str, fault: str, restarts: int, caplog: pytest.LogCaptureFixture
+) -> None:
+    # A restart right after the upgrade first tries the relay, which has left.
+    worker, program = Worker(bed, bind=address, join_timeout="3s"), next_version(bed, fault)
+    for _ in range(2):
+        with grapevine.start(bind=address, join_timeout="3s", program=program, tag="v=2", timeout=None) as node:
+            check_tuples(node, worker)
+            assert node.members()[0].tags == {"v": "2"} and "exited with code 1" in caplog.text
+    assert worker.report()["losses"].count("disconnected") == restarts
+    assert kill_and_await_restart(worker.path)["tags"] == {"v": "2"}
+
+
+def test_the_agent_inherits_no_variable_of_the_unit(
+    bed: PythonBed, address: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    names: set[str] = {
+        "NOTIFY_SOCKET", "WATCHDOG_USEC", "WATCHDOG_PID", "LISTEN_FDS", "LISTEN_PID", "LISTEN_FDNAMES",
+        "MAINPID", "INVOCATION_ID", "JOURNAL_STREAM", "RUNTIME_DIRECTORY", "CREDENTIALS_DIRECTORY"}
+    for name in *names, "LISTEN_PORT":
+        monkeypatch.setenv(name, str(bed.home))
+    with grapevine.start(bind=address) as node:
+        environment: str = Path(f"/proc/{info(node.path)['process']}/environ").read_text()
+    inherited: set[str] = {entry.partition("=")[0] for entry in environment.split("\0")}
+    assert not inherited & names and {"PATH", "LISTEN_PORT"} <= inherited
+    subprocess.run([bed.program, "keygen", "keys"], check=True)
+    (bed.home / "conf").write_text("keys $CREDENTIALS_DIRECTORY/keys\n")
+    for options in {"keys": "$CREDENTIALS_DIRECTORY/keys"}, {"config": "conf"}:
+        with grapevine.start(bind=address, **options) as node:
+            assert info(node.path)["seals"]
+
+
+@pytest.mark.parametrize("data", [None, "data"])
+def test_a_process_with_another_folder_learns_why_it_cannot_share(
+    bed: PythonBed, address: str, data: str | None, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    with grapevine.start(bind=address, data=data):
+        monkeypatch.setenv("XDG_RUNTIME_DIR", str(bed.home))
+        with pytest.raises(grapevine.Error, match="is in use.*PrivateTmp.*connect"):
+            grapevine.start(bind=address, data=data)
