@@ -99,11 +99,23 @@ class SharedAgent(AgentProcess):
             finish(self._await_update(deadline_after(_TIMEOUT)))
         super()._exit()
 
+    async def _record(self, deadline: float) -> dict[str, Any]:
+        """Reads the record under the folder's lock, because it is empty while another process rewrites it."""
+        record: dict[str, Any] = {"options": self._options}
+
+        def step() -> bool:
+            record.update(self._seat.read())
+            return True
+
+        if not await self._repeat(step, self._runner, deadline):
+            raise Unavailable(f"another process holds the lock of the agent at {self.path}")
+        return record
+
     # The plan.
 
     async def _check_options(self, deadline: float) -> None:
         """Raises the agent's error for invalid options, before they can harm the other processes."""
-        if _options.difference(self._seat.read().get("options", self._options), self._options):
+        if _options.difference((await self._record(deadline))["options"], self._options):
             names: tuple[str, ...] = (*_options.CHANGEABLE, "bind", "config", "region", "transport")
             words: list[str] = [word for name in names for word in self._options.get(name, [])]
             # A command that does not run at all is reported by the update.
@@ -170,7 +182,7 @@ class SharedAgent(AgentProcess):
         return version
 
     async def _apply(self, program: str, version: tuple[int, ...], info: Answer, claim: Claim) -> None:
-        record, plan = self._seat.read(), self._plan()
+        record, plan = await self._record(deadline_after(_TIMEOUT)), self._plan()
         running: tuple[int, ...] = _parse_version(info[-1]["version"])
         is_usable: bool = version >= running and plan.refused != _identity(program)
         await self._meet(set(plan.options.get("join", [])) - set(record["options"].get("join", [])))
@@ -255,13 +267,13 @@ class SharedAgent(AgentProcess):
         async with contextlib.AsyncExitStack() as stack:
             AgentProcess.remember(self, info)
             contacts: list[str] = self._return
-            if "dataPath" not in info[-1] or not info[-1]["neighbours"]:
+            if "data" not in info[-1] or not info[-1]["neighbours"]:
                 helper_path, helper = await stack.enter_async_context(
                     relay(program, options, directory, info[-1], self._runner))
                 contacts = [f"--join={local_address(helper)}", *contacts]
             await self._repeat(claim.delay_restarts, self._runner, deadline_after(_TIMEOUT))
             with contextlib.suppress(OSError):
-                if "dataPath" in info[-1]:
+                if "data" in info[-1]:
                     await ask_once(self._runner, self.path, b"leave\n", deadline_after(_TIMEOUT))
                 else:
                     await leave(self.path, info[-1], helper_path, self._runner, deadline_after(_TIMEOUT))

@@ -1,12 +1,14 @@
 """Calls of `start` with other options or a newer command, while earlier processes still use the agent."""
 
 import asyncio
+import fcntl
 import os
 import signal
 import subprocess
 import threading
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 import pytest
 from agents import PATIENCE, PythonBed, host, once_served, until
@@ -15,6 +17,7 @@ from test_sharing import info
 
 import grapevine
 import grapevine.aio
+from grapevine._process import AgentProcess
 
 
 @pytest.fixture
@@ -105,6 +108,27 @@ def test_invalid_options_raise_and_change_nothing(address: str) -> None:
         assert kill_and_await_restart(node.path)["tags"] == {"a": "1"}
 
 
+def test_options_are_checked_while_another_process_rewrites_the_record(address: str) -> None:
+    with grapevine.start(bind=address) as node, open(Path(node.path).with_name("start.lock")) as lock:
+        record: Path = Path(node.path).with_suffix(".json")
+        saved: bytes = record.read_bytes()
+        begin = AgentProcess.begin
+
+        def finish_rewriting() -> None:
+            record.write_bytes(saved)
+            fcntl.flock(lock, fcntl.LOCK_UN)
+
+        async def begin_and_empty_the_record(*arguments: Any) -> None:
+            await begin(*arguments)
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            record.write_bytes(b"")
+            threading.Timer(0.3, finish_rewriting).start()
+
+        with patch.object(AgentProcess, "begin", begin_and_empty_the_record):
+            with pytest.raises(grapevine.Error, match="^grapevine agent: --log-level"):
+                grapevine.start(bind=address, log_level="loud", timeout=PATIENCE)
+
+
 def test_an_earlier_worker_restarts_the_agent_with_the_newest_options(bed: PythonBed, address: str) -> None:
     with grapevine.start(bind=address, tag="v=1") as node:
         workers = [
@@ -184,9 +208,10 @@ def test_a_command_that_fails_leaves_the_earlier_agent_in_service(
     bed: PythonBed, address: str, fault: str, restarts: int, caplog: pytest.LogCaptureFixture
 ) -> None:
     # A restart right after the upgrade first tries the relay, which has left.
-    worker, program = Worker(bed, bind=address, join_timeout="3s"), next_version(bed, fault)
+    options: dict[str, Any] = {"bind": address, "join_timeout": "3s"}
+    worker, program = Worker(bed, **options), next_version(bed, fault)
     for _ in range(2):
-        with grapevine.start(bind=address, join_timeout="3s", program=program, tag="v=2", timeout=None) as node:
+        with grapevine.start(**options, program=program, tag="v=2", timeout=None) as node:
             check_tuples(node, worker)
             assert node.members()[0].tags == {"v": "2"} and "exited with code 1" in caplog.text
     assert worker.report()["losses"].count("disconnected") == restarts
