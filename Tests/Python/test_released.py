@@ -59,8 +59,9 @@ def test_released_programs_work_with_either_package_and_either_agent(
     bed: PythonBed, release: Release
 ) -> None:
     runs: dict[Path, subprocess.Popen[str]] = {}
+    programs: list[str] = PROGRAMS + ["test_sharing.py"] * (release.version >= (0, 8, 0))
     # The old agent may be built without optimization, so it gets no bursts.
-    for package, agent, tests in ("old", "new", PROGRAMS), ("new", "new", PROGRAMS), ("new", "old", SAMPLES):
+    for package, agent, tests in ("old", "new", programs), ("new", "new", programs), ("new", "old", SAMPLES):
         (tree := bed.home / f"{package}-package-{agent}-agent").mkdir()
         release.unpack(tree)
         omitted: list[str] = ["test_the_package_has_the_agents_version"]
