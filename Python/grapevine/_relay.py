@@ -28,6 +28,8 @@ _OF_CLUSTER: tuple[str, ...] = (
     "clock_skew")
 # Seconds for the relay to fetch the tuples, and to leave. Chosen here: the default timeout of a call.
 _TIMEOUT: float = 30
+# Seconds for which a write may still be on its way to the relay. Chosen here: many retransmissions.
+_IN_TRANSIT: float = 5
 
 
 class _Relay(AgentProcess):
@@ -61,46 +63,61 @@ async def leave(path: str, agent: Line, relay_path: str, runner: Runner, deadlin
 
     A leaving agent, such as that of 0.8.0, may still confirm writes that it no longer sends to other members.
     """
-    changes: dict[str, Line] = {}
+    # The last line for each key, and the last line with a value.
+    latest: dict[str, Line] = {}
+    values: dict[str, Line] = {}
+    since: float = 1000 * (time() - _IN_TRANSIT)
+
+    async def read() -> list[Line]:
+        lines: list[Line] = await watch.read(deadline)
+        for line in lines:
+            if "version" in line and ("change" in line or _clock(line)[0] > since):
+                latest[protocol.key(line)] = line
+                if protocol.value(line) is not None:
+                    values[protocol.key(line)] = line
+        return lines
+
     with contextlib.closing(Connection(runner, path)) as watch, contextlib.ExitStack() as stack:
-        await _skip_answer(watch, b"tuple-watch renewals\n", deadline)
+        watch.send(b"tuple-watch renewals\n")
+        while not any("end" in line or "error" in line for line in await read()):
+            pass
         stack.enter_context(contextlib.closing(Connection(runner, path))).send(b"leave\n")
         with contextlib.suppress(ConnectionError):
             while True:
-                lines: list[Line] = await watch.read(deadline)
-                changes.update((protocol.key(line), line) for line in lines if "change" in line)
+                await read()
     deadline = deadline_after(_TIMEOUT)
     with contextlib.closing(Link(runner, relay_path)) as link:
-        for key, change in changes.items():
-            if change["version"].endswith(agent["member"]) and "ephemeral" not in change:
+        for key, line in latest.items():
+            if line["version"].endswith(agent["member"]) and "ephemeral" not in line:
                 # The agent that follows must start even if a write is refused.
                 try:
-                    await _copy(key, change, link, deadline)
+                    await _copy(line, values.get(key), link, deadline)
                 except Error as error:
                     log.error("the last write of the tuple %r may be lost: %s", key, error)
 
 
-async def _skip_answer(connection: Connection, request: bytes, deadline: float) -> None:
-    connection.send(request)
-    while not any("end" in line or "error" in line for line in await connection.read(deadline)):
-        pass
+def _clock(line: Line) -> list[int]:
+    """Returns the milliseconds since 1970 and the counter of a tuple's version."""
+    return [int(part) for part in line.get("version", "0").partition("@")[0].split(".")]
 
 
-async def _copy(key: str, change: Line, link: Link, deadline: float) -> None:
-    """Repeats a write or a removal, unless the relay has that version or a later one."""
-
-    def clock(line: Line) -> list[int]:
-        return [int(part) for part in line.get("version", "0").partition("@")[0].split(".")]
-
+async def _copy(write: Line, last_value: Line | None, link: Link, deadline: float) -> None:
+    """Repeats a write or a removal at the relay, unless the relay has a later version."""
+    key: str = protocol.key(write)
     present: Line = (await link.ask([protocol.request("tuple-get", key)], deadline, None))[0][0]
-    value: bytes | None = protocol.value(change)
-    if clock(present) < clock(change) or value is None and clock(present) == clock(change):
-        end: float | None = protocol.entry(change).expires_at
-        rest: float | None = end and max(end - time(), 0.001)
-        request: bytes = (
-            protocol.request("tuple-remove", key) if value is None
-            else protocol.put(key, value, *protocol.milliseconds("expires", rest)))
-        await link.ask([request], deadline, None, is_write=True)
+    # A write during the leave may have reached only the relay, while the new agent fetches from any member.
+    if _clock(present) > _clock(write) or _clock(present) == _clock(write) and "change" not in write:
+        return
+    requests: list[bytes] = []
+    is_removal: bool = protocol.value(write) is None
+    # The removal of a missing key leaves no tombstone, so a value that is still in transit would return.
+    if last_value and not (is_removal and ("version" in present or "ephemeral" in last_value)):
+        end: float | None = protocol.entry(last_value).expires_at
+        expiry: list[str] = protocol.milliseconds("expires", end and max(end - time(), 0.001))
+        requests.append(protocol.put(key, protocol.value(last_value) or b"", *expiry))
+    if is_removal:
+        requests.append(protocol.request("tuple-remove", key))
+    await link.ask(requests, deadline, None, is_write=True)
 
 
 def local_address(info: Line) -> str:

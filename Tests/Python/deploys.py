@@ -77,7 +77,8 @@ def check_tuples(node: Any, worker: Worker) -> None:
     report: dict[str, Any] = worker.report()
     missing: set[str] = set(report["written"]) - {entry.key for entry in node.entries("n/")}
     assert not missing, f"{sorted(missing)} of {len(report['written'])}"
-    assert not set(report["gone"]) & {entry.key for entry in node.entries("gone/")}
+    returned = [entry for entry in node.entries("gone/") if entry.key in report["gone"]]
+    assert not returned, returned
     assert set(report["errors"]) <= {"Unconfirmed"}
     assert set(report["removed"]) <= {f"held/{worker.process.pid}"}
     until(lambda: node.get(f"held/{worker.process.pid}") == b"")

@@ -17,7 +17,11 @@ from test_sharing import info
 
 import grapevine
 import grapevine.aio
+from grapevine import _relay
+from grapevine._blocking import BlockingRunner, finish
+from grapevine._connection import Connection
 from grapevine._process import AgentProcess
+from grapevine._runner import deadline_after
 
 
 @pytest.fixture
@@ -180,6 +184,34 @@ def test_an_upgrade_keeps_every_tuple(bed: PythonBed, address: str, kind: str) -
         until(lambda: len(node.members()) == 1 + (kind == "cluster"))
         assert info(node.path)["counts"]["left"] <= ("join" in options) and not info(node.path)["cutOff"]
     worker.stop()
+
+
+def test_last_writes_that_have_missed_the_relay_still_take_effect(
+    bed: PythonBed, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(_relay, "_IN_TRANSIT", 10 * PATIENCE)
+    old, send = bed.agent(), Connection.send
+    # The three are not connected. The peer stands for a member that has received a value but not its removal.
+    with (
+        grapevine.start(bind=f"{host()}:0") as peer, grapevine.start(bind=f"{host()}:0") as relay,
+        grapevine.connect(old.path) as node,
+    ):
+        def write_before_leave(connection: Connection, data: bytes) -> None:
+            if data == b"leave\n":
+                with node.watch() as changes:
+                    node.remove("removed")
+                    node.put("last", "yes")
+                    until(lambda: changes.next(PATIENCE).key == "last")
+            send(connection, data)
+
+        peer.put("removed", "yes")
+        node.put("removed", "yes")
+        node.put("early", "yes")
+        with patch.object(Connection, "send", write_before_leave):
+            deadline: float = deadline_after(PATIENCE)
+            finish(_relay.leave(old.path, info(old.path), relay.path, BlockingRunner(), deadline))
+        subprocess.run([bed.program, "join", "--agent", peer.path, relay.members()[0].address], check=True)
+        until(lambda: [entry.key for entry in peer.entries()] == ["early", "last"])
 
 
 def test_an_upgrade_continues_after_its_call_was_cancelled(bed: PythonBed, address: str) -> None:
