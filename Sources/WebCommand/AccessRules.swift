@@ -35,6 +35,8 @@ struct AccessRules {
   /// The names of the machine, besides its addresses and `localhost`.
   let names: Set<String>
   let port: UInt16
+  /// Whether the server has only metrics and probes. These are public unless there is a token.
+  var isMetricsOnly: Bool = false
 
   /// The name of the cookie. Browsers send the cookies of all ports of a host (RFC 6265, 8.5).
   var cookieName: String { "grapevine-\(port)" }
@@ -46,7 +48,8 @@ struct AccessRules {
   ///     names, or none.
   ///   - isSafe: Whether its method only reads (RFC 9110, 9.2.1).
   func verdict(on request: Credentials, isProbe: Bool = false, isSafe: Bool = true) -> Verdict {
-    guard !isProbe else { return .allowed }
+    // Prometheus may know the server by any name, such as that of a service.
+    if isProbe || isMetricsOnly && token == nil { return .allowed }
     guard token != nil || isOwn(host: request.host) else {
       return .refused(
         status: 403,

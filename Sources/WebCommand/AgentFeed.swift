@@ -48,6 +48,8 @@ final class AgentFeed {
 
   private let path: String
   private let hub: EventHub
+  /// Whether no page can be opened. The agent is then only asked when a scraper or a probe waits.
+  private let isMetricsOnly: Bool
   private var view = ClusterView()
   private var pulse = AgentPulse()
   /// The progress in the agent's messages. From its start, since a page's server starts after its agent.
@@ -70,8 +72,8 @@ final class AgentFeed {
   private var linkLines: [ArraySlice<UInt8>] = []
   private var metrics: [OpenMetrics.Format: PreparedAnswer] = [:]
 
-  init(path: String, hub: EventHub, isPlayground: Bool) {
-    (self.path, self.hub) = (path, hub)
+  init(path: String, hub: EventHub, isPlayground: Bool, isMetricsOnly: Bool) {
+    (self.path, self.hub, self.isMetricsOnly) = (path, hub, isMetricsOnly)
     hub.state = { [unowned self] in
       let silence = pulse.silence.map { EventHub.event("silence", $0) } ?? []
       return view.events(of: path, isPlayground: isPlayground) + silence
@@ -144,7 +146,7 @@ extension AgentFeed {
       call.deadline <= now || (call.topic.isLasting && call.topic.pause(isWatched: isWatched) == nil)
     }
     for topic in AgentTopic.allCases where !calls.contains(where: { $0.topic == topic }) {
-      let pause = topic.pause(isWatched: isWatched)
+      let pause: Nanoseconds? = isMetricsOnly ? nil : topic.pause(isWatched: isWatched)
       guard let time = due[topic] ?? pause.map({ _ in now }) else { continue }
       if time <= now {
         let isAsked = ask(topic, now)
@@ -310,6 +312,7 @@ extension AgentFeed {
   private func takeCounters(_ line: ArraySlice<UInt8>) {
     counters = (try? JSONReader.read(line)) ?? .null
     metrics = [:]
+    guard !isMetricsOnly else { return }
     view.remember(counters: line)
     hub.tell("counters", line)
   }

@@ -70,10 +70,19 @@ final class Request {
 
 /// Receives requests and sends responses.
 final class HTTPServer {
-  /// The most open connections. Chosen here: many scrapers and as many pages as `EventHub` has room for.
-  private static let connectionLimit: UInt32 = 1_000
-  /// The most connections from one address, so that others can still connect. Chosen here.
-  private static let addressLimit: UInt32 = 800
+  /// How many connections may be open.
+  struct Limits {
+    let total: UInt32
+    /// The limit for one address, so that other addresses can still connect.
+    let perAddress: UInt32
+
+    /// Many scrapers, and as many pages as `EventHub` has room for.
+    static let page = Limits(total: 1_000, perAddress: 800)
+    /// Anybody may connect, and the server shares a container's memory with its agent. A connection takes up
+    /// to 32 KiB (microhttpd.h, MHD_OPTION_CONNECTION_MEMORY_LIMIT), so all of them take 2 MiB.
+    static let metrics = Limits(total: 64, perAddress: 16)
+  }
+
   /// The timeout for a connection's first request, in seconds. Chosen here: idle connections must free their
   /// slots soon.
   private static let idlePatience: UInt32 = 4
@@ -90,10 +99,12 @@ final class HTTPServer {
   /// The listeners other than the one that the library handles.
   private let others: ArraySlice<Int32>
 
-  init(_ listeners: [Int32], _ hub: EventHub, answer: @escaping (Request) -> Answer?) throws(ControlFailure) {
+  init(
+    _ listeners: [Int32], _ limits: Limits, _ hub: EventHub, answer: @escaping (Request) -> Answer?
+  ) throws(ControlFailure) {
     (self.hub, self.answer, others) = (hub, answer, listeners.dropFirst())
     server = gv_http_start(
-      listeners[0], Self.connectionLimit, Self.addressLimit, Self.idlePatience,
+      listeners[0], limits.total, limits.perAddress, Self.idlePatience,
       { context, connection, path, method, _, bytes, count, state in
         guard let context, let connection, let path, let method, let count, let state else {
           return gv_http_no

@@ -13,16 +13,19 @@ enum ServeCommand {
     guard let arguments = try table.parse(list) else { return Standard.output(table.help) }
     let (isJSON, isDemo) = (arguments.has("--json"), arguments.has("--playground"))
     let file = arguments.has("--http-token") ? arguments.text("--http-token") : nil
-    let address = try table.pageAddress(
-      arguments.text("--http"), file != nil ? .token : isDemo ? .demo : .none)
+    let isMetricsOnly: Bool = arguments.has("--metrics-only")
+    guard !isDemo || !isMetricsOnly else {
+      throw table.failure("--playground needs the web page: remove --metrics-only")
+    }
+    let address: PageAddress = try table.pageAddress(in: arguments, isDemo: isDemo)
     do throws(ControlFailure) {
       let token: String? = if let file { try PageToken.read(file) } else { nil }
       let place = try listen(at: address, isOfAgent: arguments.has("--exit-at-end"))
       let program = try WebProgram(
         agent: try AgentSearch().path(of: arguments.text("--agent")), place,
-        AccessRules(token: token, names: place.names, port: place.port),
+        AccessRules(token: token, names: place.names, port: place.port, isMetricsOnly: isMetricsOnly),
         isPlayground: isDemo, readsInput: arguments.has("--exit-at-end"))
-      tell(place, hasToken: token != nil, isJSON)
+      tell(place, PageAddress.words(place.url, hasToken: token != nil, isMetricsOnly: isMetricsOnly), isJSON)
       return program.run()
     } catch {
       complain(error, isJSON)
@@ -46,9 +49,9 @@ enum ServeCommand {
     }
   }
 
-  private static func tell(_ place: ListeningPlace, hasToken: Bool, _ isJSON: Bool) {
+  private static func tell(_ place: ListeningPlace, _ sentence: String, _ isJSON: Bool) {
     guard isJSON else {
-      _ = Standard.output(PageAddress.words(place.url, hasToken: hasToken) + "\n")
+      _ = Standard.output(sentence + "\n")
       return
     }
     line {

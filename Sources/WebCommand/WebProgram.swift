@@ -27,13 +27,14 @@ final class WebProgram {
     agent: String, _ place: ListeningPlace, _ rules: AccessRules, isPlayground: Bool, readsInput: Bool
   ) throws(ControlFailure) {
     (self.rules, self.readsInput) = (rules, readsInput)
-    feed = AgentFeed(path: agent, hub: hub, isPlayground: isPlayground)
+    feed = AgentFeed(path: agent, hub: hub, isPlayground: isPlayground, isMetricsOnly: rules.isMetricsOnly)
     playground = isPlayground ? DemoLine { [hub] in hub.tell($0, $1) } : nil
     if let playground {
       let members = hub.state
       hub.state = { members() + playground.state }
     }
-    server = try HTTPServer(place.descriptors, hub) { [unowned self] in answer($0) }
+    let limits: HTTPServer.Limits = rules.isMetricsOnly ? .metrics : .page
+    server = try HTTPServer(place.descriptors, limits, hub) { [unowned self] in answer($0) }
   }
 
   /// Serves until standard input ends, if that matters, or a signal is received.
@@ -75,6 +76,9 @@ extension WebProgram {
   private func answer(_ request: Request) -> Answer? {
     let isSafe = ["GET", "HEAD"].contains(request.method)
     let isProbe = Self.probes.contains(request.path)
+    guard !rules.isMetricsOnly || isProbe || request.path == "/metrics" else {
+      return .text(404, "this server has --metrics-only: it serves /metrics, /health and /ready")
+    }
     switch rules.verdict(on: Credentials(request), isProbe: isProbe, isSafe: isSafe) {
     case .allowed: break
     case .refused(401, let reason):

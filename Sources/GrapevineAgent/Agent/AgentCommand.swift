@@ -73,7 +73,7 @@ package enum AgentCommand {
         name: "--name", placeholder: "NAME", value: .text(default: ""),
         help:
           "The member's unique name, at most \(Member.nameLimit) bytes. It identifies the member even if "
-          + "its address changes. In a --config file, $HOSTNAME expands to the host name",
+          + "its address changes. The name $HOSTNAME stands for the host name",
         defaultText: "none; the address is used"),
       Option(
         name: "--tag", placeholder: "KEY=VALUE", value: .list,
@@ -121,9 +121,10 @@ package enum AgentCommand {
       Option(
         name: "--http-token", placeholder: "FILE", value: .text(default: ""),
         help:
-          "Require the secret in FILE for web requests. Mandatory if other machines can reach --http. "
-          + "The file must be readable only by its owner",
+          "Require the secret in FILE for web requests. Mandatory if other machines can reach --http, "
+          + "unless you set --metrics-only. The file must be readable only by its owner",
         defaultText: "none"),
+      .metricsOnly,
       Option(
         name: "--answer", placeholder: "COMMAND", value: .text(default: ""),
         help:

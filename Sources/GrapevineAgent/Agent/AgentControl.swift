@@ -74,10 +74,13 @@ extension Agent {
     guard let path = control.withLock({ $0?.path }) else {
       throw ControlFailure("--http needs the control socket, which this agent could not create")
     }
-    let page = WebPage(address: address.text, tokenFile: options.webTokenFile, control: path, log: log)
+    let page = WebPage(
+      address: address.text, tokenFile: options.webTokenFile, isMetricsOnly: options.isMetricsOnly,
+      control: path, log: log)
     let (url, process) = try await page.start()
     guard options.isJSON else {
-      return log.write(.info, PageAddress.words(url, hasToken: options.webTokenFile != nil))
+      let hasToken: Bool = options.webTokenFile != nil
+      return log.write(.info, PageAddress.words(url, hasToken: hasToken, isMetricsOnly: page.isMetricsOnly))
     }
     write { output in
       output.object { object in

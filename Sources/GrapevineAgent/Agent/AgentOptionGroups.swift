@@ -23,7 +23,8 @@ extension AgentCommand {
         "--advertise", "--transport", "--region", "--rate-limit", "--link-rate-limit", "--datagram-size",
         "--compress", "--loss",
       ]),
-    OptionGroup("Security", ["--identity", "--plaintext", "--http-token", "--admit-group"]),
+    OptionGroup(
+      "Security", ["--identity", "--plaintext", "--http-token", "--metrics-only", "--admit-group"]),
     OptionGroup(
       "Messages and memory",
       [

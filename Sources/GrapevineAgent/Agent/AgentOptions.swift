@@ -28,6 +28,8 @@ struct AgentOptions: Sendable {
   /// Where the web page is, and the file of its secret; nil without.
   var webAddress: PageAddress?
   var webTokenFile: String?
+  /// Whether `webAddress` serves metrics and probes, but no page.
+  var isMetricsOnly: Bool = false
   /// Where Redis clients connect; nil when none do.
   var redis: RedisOptions?
   /// The interface of `--bind`, whose address the agent follows; nil for a fixed address.
@@ -252,17 +254,15 @@ struct AgentOptions: Sendable {
 
   private mutating func readWeb(_ arguments: Arguments) throws(UsageError) {
     guard arguments.has("--http") else {
-      guard !arguments.has("--http-token") else {
-        throw AgentCommand.table.failure("--http-token requires --http")
-      }
-      return
+      guard let name = ["--http-token", "--metrics-only"].first(where: arguments.has) else { return }
+      throw AgentCommand.table.failure("\(name) requires --http")
     }
     guard control != .none else {
       throw AgentCommand.table.failure("--http needs the control socket: remove --control none")
     }
     if arguments.has("--http-token") { webTokenFile = try Self.secret("--http-token", arguments) }
-    webAddress = try AgentCommand.table.pageAddress(
-      arguments.text("--http"), webTokenFile != nil ? .token : .none)
+    webAddress = try AgentCommand.table.pageAddress(in: arguments)
+    isMetricsOnly = arguments.has("--metrics-only")
   }
 
   private mutating func keepData(_ arguments: Arguments) throws(UsageError) {

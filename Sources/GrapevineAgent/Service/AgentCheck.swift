@@ -197,13 +197,14 @@ struct AgentCheck {
 
   private mutating func webPage() {
     guard let address = options.webAddress else { return }
-    add("web token", .webToken, "required to read the web page")
+    let name: String = options.isMetricsOnly ? "metrics" : "web page"
+    add("web token", .webToken, "required to read the \(name)")
     do throws(ControlFailure) {
       try ListeningPlace(address).stop()
-      add("web page", address.text)
+      add(name, address.text)
     } catch {
       guard error.reason == ListeningPlace.inUse else { return faults.append("\(error)") }
-      add("web page", address.text + Self.held)
+      add(name, address.text + Self.held)
     }
   }
 

@@ -14,6 +14,8 @@ struct WebPage: Sendable {
   var address: String
   /// The file of a secret; nil without one.
   let tokenFile: String?
+  /// Whether to serve metrics and probes, but no page.
+  let isMetricsOnly: Bool
   /// The agent's control socket.
   let control: String
   let log: AgentLog
@@ -60,7 +62,8 @@ struct WebPage: Sendable {
   }
 
   private func serve() throws(ControlFailure) -> ServedPage {
-    let arguments = ["--agent", control, "--http", address, "--exit-at-end", "--json"]
+    var arguments: [String] = ["--agent", control, "--http", address, "--exit-at-end", "--json"]
+    if isMetricsOnly { arguments.append("--metrics-only") }
     return try ServedPage.start(arguments + (tokenFile.map { ["--http-token", $0] } ?? []))
   }
 }

@@ -12,9 +12,12 @@ package struct ServerOption: Sendable {
   let port: UInt16
   /// Whether its secret stands in URLs and cookies as it is.
   let hasPlainSecret: Bool
+  /// What an error suggests besides a secret.
+  var alternative: String = ""
 
   package static let http = ServerOption(
-    name: "--http", secret: "--http-token", port: 7_980, hasPlainSecret: true)
+    name: "--http", secret: "--http-token", port: 7_980, hasPlainSecret: true,
+    alternative: ", or add --metrics-only to serve metrics without the web page")
   package static let redis = ServerOption(
     name: "--redis", secret: "--redis-password", port: 6_379, hasPlainSecret: false)
 }
@@ -26,8 +29,13 @@ package struct PageAddress: Sendable {
     /// Nothing, so they must not reach it.
     case none
     case token
+    /// The server has `--metrics-only`, so it serves nothing that needs protection.
+    case metricsOnly
     /// Nothing, and a demo has no option for a secret: its page ends processes.
     case demo
+
+    /// Whether other machines may reach the server.
+    var admitsOthers: Bool { self == .token || self == .metricsOnly }
   }
 
   /// The host as it was written, an IPv6 address in brackets.
@@ -64,20 +72,20 @@ package struct PageAddress: Sendable {
   /// Whether the host is this machine's own name, which leads to loopback, and a secret guards the page: then others are to
   /// reach it. Without a secret the page stays on this machine.
   var isForOthers: Bool {
-    access == .token && ((try? Endpoint.resolve(text)).map { Endpoint.isOwnName(text, $0) } ?? false)
+    access.admitsOthers && ((try? Endpoint.resolve(text)).map { Endpoint.isOwnName(text, $0) } ?? false)
   }
 
   private static func isLocal(_ address: Endpoint) -> Bool {
     address.ipv4.map { $0 >> 24 == 127 } ?? (address.high == 0 && address.low == 1)
   }
 
-  /// Refuses an address that other machines reach, unless the page has a secret.
+  /// Refuses an address that other machines reach, unless the page has a secret or is not served.
   func check(isLocal: Bool) throws(ControlFailure) {
-    guard !isLocal, access != .token else { return }
+    guard !isLocal, !access.admitsOthers else { return }
     let remedy =
       access == .demo
       ? "the page of a demo can only be on this machine, such as at 127.0.0.1:\(port)"
-      : "add \(option.secret) FILE, a file with a secret"
+      : "add \(option.secret) FILE, a file with a secret" + option.alternative
     throw ControlFailure("\(option.name) \(text) is reachable from other machines: \(remedy)")
   }
 
@@ -88,13 +96,20 @@ package struct PageAddress: Sendable {
     return "http://\(isEverywhere ? InterfaceAddress.outward ?? "127.0.0.1" : host):\(port)/"
   }
 
-  /// Returns a sentence with the page's URL.
-  package static func words(_ url: String, hasToken: Bool) -> String {
-    "the web page is at \(url)" + (hasToken ? "?token=SECRET, with the secret of --http-token" : "")
+  /// Returns a sentence with the URL of the page, or of the metrics.
+  package static func words(_ url: String, hasToken: Bool, isMetricsOnly: Bool) -> String {
+    guard !isMetricsOnly else { return "the metrics are at \(url)metrics" }
+    return "the web page is at \(url)" + (hasToken ? "?token=SECRET, with the secret of --http-token" : "")
   }
 }
 
 extension CommandLineTable {
+  /// Reads `--http`, with the options that protect it.
+  package func pageAddress(in arguments: Arguments, isDemo: Bool = false) throws(UsageError) -> PageAddress {
+    let unguarded: PageAddress.Guard = isDemo ? .demo : arguments.has("--metrics-only") ? .metricsOnly : .none
+    return try pageAddress(arguments.text("--http"), arguments.has("--http-token") ? .token : unguarded)
+  }
+
   /// Reads the value of `--http`; a wrong one is a fault of the command line.
   package func pageAddress(_ given: String, _ access: PageAddress.Guard) throws(UsageError) -> PageAddress {
     do throws(ControlFailure) { return try PageAddress(given, access) } catch { throw failure("\(error)") }

@@ -1,5 +1,14 @@
 // The options of `grapevine web`, a program of its own. `grapevine` has them in manual pages and completions.
 
+extension Option {
+  /// The option of the agent and of `grapevine web` that turns off everything but metrics and probes.
+  package static let metricsOnly = Option(
+    name: "--metrics-only", value: .flag,
+    help:
+      "Serve only /metrics, /health and /ready at --http, and no web page. Other machines may then reach "
+      + "--http without --http-token")
+}
+
 extension CommandLineTable {
   /// The minimum length of the page's secret. Chosen here: 16 characters of six bits cannot be guessed by
   /// brute force.
@@ -14,14 +23,14 @@ extension CommandLineTable {
         name: "--http", placeholder: "HOST:PORT", value: .text(default: "127.0.0.1:7980"),
         help:
           "The address to listen on. A port alone means 127.0.0.1, and port 0 picks a free port. An "
-          + "address that other machines can reach requires --http-token"),
+          + "address that other machines can reach requires --http-token or --metrics-only"),
       Option(
         name: "--http-token", placeholder: "FILE", value: .text(default: ""),
         help:
           "Require the secret in this file, of at least \(shortestToken) characters, in every request. "
           + "The file must be readable only by its owner",
         defaultText: "none"),
-      .agent,
+      .metricsOnly, .agent,
       Option(name: "--exit-at-end", value: .flag, help: "Exit when standard input ends"),
       Option(
         name: "--playground", value: .flag,
