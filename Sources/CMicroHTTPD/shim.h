@@ -64,6 +64,11 @@ static inline int gv_http_waits(struct MHD_Daemon *server, struct pollfd *list) 
   return count;
 }
 
+/// The number of open connections (microhttpd.h, MHD_DAEMON_INFO_CURRENT_CONNECTIONS).
+static inline unsigned int gv_http_connections(struct MHD_Daemon *server) {
+  return MHD_get_daemon_info(server, MHD_DAEMON_INFO_CURRENT_CONNECTIONS)->num_connections;
+}
+
 /// The socket of a connection.
 static inline int gv_http_socket(struct MHD_Connection *connection) {
   const union MHD_ConnectionInfo *info = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD);

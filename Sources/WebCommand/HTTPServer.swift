@@ -142,7 +142,13 @@ final class HTTPServer {
   func run() {
     hub.hasResumed = false
     for listener in others { takeConnections(at: listener) }
-    _ = MHD_run(server)
+    // At its connection limit the library stops polling the listener, and only resumes at the start of a run
+    // (daemon.c, MHD_epoll). Nothing else may cause a run after the last connections have closed.
+    var before: UInt32
+    repeat {
+      before = gv_http_connections(server)
+      _ = MHD_run(server)
+    } while gv_http_connections(server) < before
   }
 
   /// Hands connections to the library, which has one listener (microhttpd.h, MHD_add_connection).
