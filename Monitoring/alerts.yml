@@ -5,15 +5,18 @@
 groups:
   - name: grapevine
     rules:
+      # A target that has never responded, as behind a firewall, is only known to be an agent by the name of its job.
+      # The job of a PodMonitor is NAMESPACE/NAME.
       - alert: GrapevineAgentDown
-        expr: up == 0 and on (job, instance) last_over_time(grapevine_up[1d])
+        expr: |
+          up == 0 and on (job, instance) (last_over_time(grapevine_up[1d]) or up{job=~"(.*/)?grapevine[^/]*"})
         for: 2m
         labels:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} of {{ $labels.job }} is not reporting metrics."
           description: "The agent or its machine is down, or Prometheus cannot reach it."
-          action: "On that machine, run 'systemctl status grapevine' and 'journalctl -u grapevine -n 50' to find the cause."
+          action: "On that machine, run 'systemctl status grapevine' and 'journalctl -u grapevine -n 50' to find the cause. For a pod, run 'kubectl describe pod', and check that network policies admit Prometheus."
 
       - alert: GrapevineAgentNotReady
         expr: grapevine_ready == 0
@@ -56,7 +59,7 @@ groups:
         annotations:
           summary: "The agent {{ $labels.instance }} of {{ $labels.job }} is isolated from all other members."
           description: "The agent is partitioned, or all other members have failed. Its clients cannot exchange messages with the rest of the cluster."
-          action: "Check the network of that machine. If the other members are gone for good, run 'grapevine forget --failed' there."
+          action: "Check the network of that machine, or the network policies of that pod. If the other members are gone for good, run 'grapevine forget --failed' there."
 
       - alert: GrapevineCommandsFailed
         expr: grapevine_unapplied_keys > 0

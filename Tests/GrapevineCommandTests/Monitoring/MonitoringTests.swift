@@ -38,6 +38,18 @@ struct MonitoringTests {
     try metrics.expect(["GrapevineAgentDown", "GrapevineMemberFailed"])
   }
 
+  @Test(
+    "a target that has never responded is reported if its job is named after Grapevine",
+    arguments: [
+      ("grapevine", true), ("shop/grapevine-web", true), ("node", false), ("grapevine/postgres", false),
+    ])
+  func neverScraped(job: String, isReported: Bool) throws {
+    var metrics = RecordedMetrics()
+    metrics.job = job
+    try metrics.record(["a": nil], minutes: 10)
+    try metrics.expect(isReported ? ["GrapevineAgentDown"] : [])
+  }
+
   @Test func `parts of a cluster that do not know each other are reported`() throws {
     let directory = try TemporaryDirectory()
     let controls = ["a", "b"].map { directory.file($0) }

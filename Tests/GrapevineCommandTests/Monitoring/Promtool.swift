@@ -24,6 +24,7 @@ enum Promtool {
 ///
 /// Source: prometheus.io, "Unit testing for rules": `_` is a missing sample, and `ALERTS` has the alerts.
 struct RecordedMetrics {
+  var job = "wine"
   private(set) var series: [String: [String]] = [:]
   private(set) var minutes = 0
 
@@ -70,7 +71,7 @@ struct RecordedMetrics {
   /// Adds values to a series, with gaps for the minutes that it lacks.
   private mutating func add(_ name: String, of instance: String, _ values: [String]) {
     let labels = name.hasSuffix("}") ? name.dropLast() + "," : name + "{"
-    let key = labels + #"job="wine",instance="\#(instance)"}"#
+    let key = labels + #"job="\#(job)",instance="\#(instance)"}"#
     let missing = max(0, minutes - series[key, default: []].count)
     series[key, default: []] += [String](repeating: "_", count: missing) + values
   }
@@ -79,7 +80,7 @@ struct RecordedMetrics {
   mutating func replace(_ name: String, isNew: Bool = false, _ values: [Int]) {
     let keys = series.keys.filter { $0.hasPrefix(name + "{") }
     #expect(isNew || !keys.isEmpty, "no agent has \(name)")
-    for key in isNew && keys.isEmpty ? [name + #"{job="wine",instance="a"}"#] : keys {
+    for key in isNew && keys.isEmpty ? [name + #"{job="\#(job)",instance="a"}"#] : keys {
       series[key] = values.map { "\($0)" }
     }
   }
