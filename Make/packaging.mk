@@ -13,9 +13,10 @@ deb: linux agent-packages  ## Release: Build Debian packages into out, and test 
 	lintian --fail-on error,warning $(DEBS)
 	Scripts/check-deb $(DEBS)
 
-image: linux agent-packages  ## Release: Build an OCI image of the agent into out, without a Docker engine (Debian)
-	@Scripts/need umoci
+image: linux agent-packages  ## Release: Build an OCI image of agent and web page into out, without a Docker engine (Debian)
+	@Scripts/need umoci $(WEB_PACKAGES)
 	$(if $(BUILT),,$(RELEASE) --product grapevine)
+	$(if $(BUILT),,$(RELEASE) --product grapevine-web)
 	Scripts/image $(RELEASE_BIN)/grapevine out
 
 wheel: linux agent-packages  ## Release: Build a wheel and an archive of agent and web page into out, and test them (Debian)
