@@ -42,8 +42,14 @@ spec:
             - --join=gossip:7946
             - --join-timeout=forever
             - --wait-for-contacts
+            # A pod that dies never returns under its name, so stop listing it as failed, which ends its alert.
+            # Five minutes is also how long members retain messages for an unreachable member.
+            - --forget-after=5m
             - --keys=/run/secrets/grapevine/keys
             - --control=/run/grapevine/control
+            # The port shows no tuples or messages, so it needs no token.
+            - --http=[::]:7980
+            - --metrics-only
             - --log-level=info
             - --no-deliveries
           env:
@@ -52,11 +58,27 @@ spec:
             - { name: GRAPEVINE_AGENT, value: /run/grapevine/control }
           ports:
             - { name: gossip, protocol: UDP, containerPort: 7946 }
+            - { name: metrics, protocol: TCP, containerPort: 7980 }
           # Without a request, a busy container beside it starves the agent, and an autoscaler cannot measure the pod.
           resources: { requests: { cpu: 100m }, limits: { memory: 128Mi } }
           readinessProbe:
             exec: { command: [/usr/bin/grapevine, health] }
             periodSeconds: 2
+            timeoutSeconds: 5
+          # Delays the liveness probe until the agent responds for the first time.
+          startupProbe:
+            exec: { command: [/usr/bin/grapevine, info] }
+            periodSeconds: 1
+            timeoutSeconds: 5
+            failureThreshold: 300
+          # Restarts a frozen agent. `info` succeeds whenever the agent responds, even if it is isolated or not ready.
+          livenessProbe:
+            exec: { command: [/usr/bin/grapevine, info] }
+            periodSeconds: 5
+            timeoutSeconds: 5
+            failureThreshold: 4
+            # A frozen agent cannot shut down gracefully.
+            terminationGracePeriodSeconds: 5
           securityContext:
             readOnlyRootFilesystem: true
             allowPrivilegeEscalation: false

@@ -63,13 +63,20 @@ spec:
             - --join=web-gossip:7946
             - --join-timeout=forever
             - --wait-for-contacts
-            # The service still lists the pods of a dead node.
-            - --serve-alone-after=15s
+            # The service still lists the pods of a dead node, so the wait must end. It must outlast the 30 s for which
+            # cluster DNS often caches an answer, or a new pod becomes ready without the tuples of the pod that it replaces.
+            - --serve-alone-after=45s
+            # A pod that dies never returns under its name, so stop listing it as failed, which ends its alert.
+            # Five minutes is also how long members retain messages for an unreachable member.
+            - --forget-after=5m
             - --keys=/run/secrets/grapevine/keys
             - --control=/run/grapevine/control
             # The fsGroup, which all containers of the pod have.
             - --admit-group=7946
             - --redis=127.0.0.1:6379
+            # The port shows no tuples or messages, so it needs no token.
+            - --http=[::]:7980
+            - --metrics-only
             - --log-level=info
             - --no-deliveries
           env:
@@ -78,12 +85,22 @@ spec:
             - { name: GRAPEVINE_AGENT, value: /run/grapevine/control }
           ports:
             - { name: gossip, protocol: UDP, containerPort: 7946 }
+            - { name: metrics, protocol: TCP, containerPort: 7980 }
           # Without a request, a busy container beside it starves the agent, and an autoscaler cannot measure the pod.
           resources: { requests: { cpu: 100m }, limits: { memory: 128Mi } }
           startupProbe:
             exec: { command: [/usr/bin/grapevine, health] }
             periodSeconds: 1
+            timeoutSeconds: 5
             failureThreshold: 300
+          # Restarts a frozen agent. `info` succeeds whenever the agent responds, even if it is isolated or not ready.
+          livenessProbe:
+            exec: { command: [/usr/bin/grapevine, info] }
+            periodSeconds: 5
+            timeoutSeconds: 5
+            failureThreshold: 4
+            # A frozen agent cannot shut down gracefully.
+            terminationGracePeriodSeconds: 5
           securityContext:
             runAsUser: 7946
             runAsGroup: 7946

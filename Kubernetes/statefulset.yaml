@@ -45,10 +45,14 @@ spec:
             - --join=grapevine-2.gossip:7946
             - --join-timeout=forever
             - --wait-for-contacts
-            - --serve-alone-after=30s
+            # Longer than the 30 s for which cluster DNS often caches the old addresses of the other pods.
+            - --serve-alone-after=45s
             - --keys=/run/secrets/grapevine/keys
             - --data=/var/lib/grapevine
             - --control=/run/grapevine/control
+            # The port shows no tuples or messages, so it needs no token.
+            - --http=[::]:7980
+            - --metrics-only
             - --log-level=info
             - --no-deliveries
           env:
@@ -57,11 +61,27 @@ spec:
             - { name: GRAPEVINE_AGENT, value: /run/grapevine/control }
           ports:
             - { name: gossip, protocol: UDP, containerPort: 7946 }
+            - { name: metrics, protocol: TCP, containerPort: 7980 }
           # Without a request, a busy container beside it starves the agent, and an autoscaler cannot measure the pod.
           resources: { requests: { cpu: 100m }, limits: { memory: 128Mi } }
           readinessProbe:
             exec: { command: [/usr/bin/grapevine, health] }
             periodSeconds: 2
+            timeoutSeconds: 5
+          # Delays the liveness probe until the agent responds for the first time, after loading its volume.
+          startupProbe:
+            exec: { command: [/usr/bin/grapevine, info] }
+            periodSeconds: 1
+            timeoutSeconds: 5
+            failureThreshold: 300
+          # Restarts a frozen agent. `info` succeeds whenever the agent responds, even if it is isolated or not ready.
+          livenessProbe:
+            exec: { command: [/usr/bin/grapevine, info] }
+            periodSeconds: 5
+            timeoutSeconds: 5
+            failureThreshold: 4
+            # A frozen agent cannot shut down gracefully.
+            terminationGracePeriodSeconds: 5
           securityContext:
             readOnlyRootFilesystem: true
             allowPrivilegeEscalation: false

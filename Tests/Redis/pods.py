@@ -21,7 +21,7 @@ def sidecars(cluster):
     # The bounds are times, so other programs of this machine must not take the processors.
     os.nice(-20)
     manifest = (ROOT / "Kubernetes/sidecar.yaml").read_text()
-    own = ("--bind=", "--name=", "--join=", "--keys=", "--control=", "--redis=")
+    own = ("--bind=", "--name=", "--join=", "--keys=", "--control=", "--redis=", "--http=", "--metrics-only")
     options = [word for word in re.findall(r"(?m)^ +- (--\S+)$", manifest) if not word.startswith(own)]
     keys = cluster.folder / "keys"
     run(cluster.program, "keygen", keys)
