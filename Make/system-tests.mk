@@ -7,6 +7,28 @@ recipes: $(if $(BUILT),,deb) image $(lastword $(RELEASED_AGENTS))  ## Test: Run 
 	@Scripts/need adduser curl iproute2 python3 python3-yaml redis-tools $(if $(SYSTEMD),systemd-container)
 	PYTHONPATH=Tests /usr/bin/python3 -B Tests/Recipes/run.py out $(lastword $(RELEASED_AGENTS)) '$(ONLY)'
 
+# Debian lacks Kubernetes, CoreDNS, Compose 2 and a recent runc, and its Prometheus cannot discover pods.
+# Its other packages would start servers, so they are only unpacked.
+CONTAINER_TOOLS := .build/containers
+CONTAINER_CONDA := kubernetes-server=1.34.3 kubernetes-node=1.34.3 kubernetes-client=1.34.3 coredns=1.8.4 \
+  docker-compose=5.5.1 runc=1.4.1 prometheus=2.34.0
+CONTAINER_DEBIAN := containerd containernetworking-plugins docker.io etcd-server tini \
+  iptables libip4tc2 libip6tc2 libxtables12 libnetfilter-conntrack3 libnfnetlink0 libnftnl11 libmnl0
+
+containers: container-tools image  ## Test: Follow the manual under a real kubelet and Docker engine (Debian, as root, with micromamba and cgroup v1; ONLY=pattern)
+	PYTHONPATH=Tests /usr/bin/python3 -B Tests/Containers/run.py $(CONTAINER_TOOLS) $(IMAGE) '$(ONLY)'
+
+container-tools: linux $(CONTAINER_TOOLS)/conda/installed
+	@Scripts/need iproute2 nftables openssl procps python3 python3-yaml redis-tools skopeo
+	@Scripts/unpack $(CONTAINER_TOOLS)/debian $(CONTAINER_DEBIAN)
+
+$(CONTAINER_TOOLS)/conda/installed:
+	@command -v micromamba >/dev/null || { echo "Install micromamba, the package manager of the Mamba project, and put it on PATH." \
+	  "'make containers' uses it to fetch Kubernetes and Compose from conda-forge." >&2; exit 1; }
+	rm -rf $(@D)
+	micromamba create --yes --quiet --prefix $(abspath $(@D)) --override-channels --channel conda-forge $(CONTAINER_CONDA)
+	touch $@
+
 doors: linux agent-packages  ## Test: Check what programs see at each interface through restarts and faults (Linux, as root; DOOR_RUNS=30 SEED=1)
 	@Scripts/need gcc iproute2 nftables procps python3
 	$(DOORS)/test_oracle.py
@@ -26,4 +48,4 @@ wall: linux agent-packages  ## Test: Show agents getting around a wall that real
 	$(RELEASE) --product grapevine
 	PYTHONPATH=Tests python3 -B Laboratory/Networks/udp_wall.py $(RELEASE_BIN)/grapevine
 
-.PHONY: recipes doors tutorial wall
+.PHONY: recipes containers container-tools doors tutorial wall

@@ -83,7 +83,7 @@ plain: all-packages  ## Test: Run plain `swift build` and `swift test`, with the
 	swift build --scratch-path .build/plain
 	GRAPEVINE_SLOW_TESTS=1 swift test --scratch-path .build/plain
 
-# It reads what a target needs from its line of help: "(Linux", "(Debian", "as root" or "Chromium".
+# It reads what a target needs from its line of help: "(Linux", "(Debian", "as root", "micromamba", "cgroup v1" or "Chromium".
 check-long:  ## Test: Run every other target of `make help-all` in a copy of the checkout, with new seeds: for hours
 	@Scripts/need git
 	@Scripts/check-long

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from Bed import Agent, Bed
 from machines import until
-from pages import manifests
+from pages import agent_container
 
 
 class Skipped(Exception):
@@ -19,10 +19,9 @@ class Skipped(Exception):
 
 
 @contextmanager
-def control_group():
-    """A group with the manifests' limit below this process's own (cgroups(7))."""
-    container = manifests("statefulset.yaml")[0]["spec"]["template"]["spec"]["containers"][0]
-    limit = int(container["resources"]["limits"]["memory"].removesuffix("Mi")) << 20
+def control_group(manifest="statefulset.yaml"):
+    """A group with a manifest's limit below this process's own (cgroups(7))."""
+    limit = int(agent_container(manifest)["resources"]["limits"]["memory"].removesuffix("Mi")) << 20
     own = {
         line.split(":")[1]: line.split(":")[2] for line in Path("/proc/self/cgroup").read_text().splitlines()
     }
@@ -43,6 +42,8 @@ def control_group():
             swap.write_text("0")
         yield group
     finally:
+        # An agent's metrics server exits a moment after the agent.
+        until(lambda: not (group / "cgroup.procs").read_text(), "the group is empty")
         group.rmdir()
 
 
@@ -51,8 +52,8 @@ class LimitedAgent(Agent):
 
     def __init__(self, bed, group, has_store):
         super().__init__(
-            bed, "agent", "--log-level", "error", *["--data", "data"] * has_store, address="0.0.0.0:7946",
-            stdout=subprocess.DEVNULL)
+            bed, "agent", "--log-level", "error", "--http", "0.0.0.0:7980", "--metrics-only",
+            *["--data", "data"] * has_store, address="0.0.0.0:7946", stdout=subprocess.DEVNULL)
         self.enter = ["sh", "-c", f'echo $$ >{group}/cgroup.procs && exec "$@"', "sh"]
         self.wrapper = [*self.enter, "unshare", "--net"]
 

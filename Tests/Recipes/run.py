@@ -3,8 +3,8 @@
 Usage: PYTHONPATH=Tests run.py OUT RELEASED-AGENT [PATTERN]
 
 Machines are namespaces, so all traffic stays among them, and this machine's system is not changed.
-systemctl.py, pods.py and compose.py play the parts of systemd, Kubernetes and Docker Compose.
-With SYSTEMD=1, the real systemd runs.
+systemctl.py plays the part of systemd. With SYSTEMD=1, the real systemd runs.
+The recipes for Kubernetes and Docker Compose are in Tests/Containers.
 """
 
 import os
@@ -18,11 +18,11 @@ import traceback
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-import compose
+import image
 import memory
-import pods
 import readers
 import services
+import sidecar
 from pages import ROOT
 
 
@@ -49,9 +49,6 @@ class Packages:
         self.archive, self.image = out / f"grapevine_{self.version}_image.tar", directory / "image"
         shutil.unpack_archive(self.archive, directory / "layout")
         output("umoci", "unpack", "--image", f"{directory}/layout:{self.version}", self.image)
-        # A runtime adds the mount points that an image lacks.
-        (self.image / "rootfs/etc/hosts").touch()
-        (self.image / "rootfs/run/secrets/grapevine").mkdir(parents=True)
 
 
 def run(test, packages):
@@ -99,8 +96,8 @@ def main(out, released, pattern=""):
         packages = Packages(Path(out), released, Path(directory))
         # These mostly wait. Those of the memory need the processors.
         with ThreadPoolExecutor(4) as pool:
-            results = list(pool.map(lambda test: run(test, packages), tests(compose, pods, services)))
-        results += [run(test, packages) for test in tests(memory, readers)]
+            results = list(pool.map(lambda test: run(test, packages), tests(image, services)))
+        results += [run(test, packages) for test in tests(memory, readers, sidecar)]
     return int(not results or not all(results))
 
 
