@@ -61,7 +61,7 @@ async def relay(
 async def leave(path: str, agent: Line, relay_path: str, runner: Runner, deadline: float) -> None:
     """Makes the agent with this `info` leave, and copies its last writes to the relay.
 
-    A leaving agent, such as that of 0.8.0, may still confirm writes that it no longer sends to other members.
+    While agent 0.8.0 leaves, it still confirms writes that it no longer sends to other members.
     """
     # The last line for each key, and the last line with a value.
     latest: dict[str, Line] = {}

@@ -111,7 +111,7 @@ package enum TupleReport {
       "the map of tuples is full: remove some, or raise --tuple-limit, --tuple-bytes or --memory of all agents"
     case .membershipNeeded: "an ephemeral tuple needs the list of members, which this agent does not keep"
     case .disabled: "this agent keeps no tuples"
-    case .ended: "the agent has left"
+    case .ended: "the agent has left or is leaving"
     default: error.description
     }
   }

@@ -77,7 +77,7 @@ extension TupleError: CustomStringConvertible {
       "ephemeral tuples require the member list, which is disabled in the node's configuration"
     case .disabled: "tuples are disabled in the node's configuration"
     case .ended:
-      "the node has left: create a new node. If `run` could not join the cluster, see the error that it threw"
+      "the node has left or is leaving: create a new node. If `run` could not join, see the error that it threw"
     }
   }
 }

@@ -166,7 +166,8 @@ extension Node {
 extension Node {
   private func checkTuples() throws(TupleError) {
     guard tuples.isEnabled else { throw .disabled }
-    guard lifecycle != .destroyed else { throw .ended }
+    // A leaving node broadcasts no more, so a write that it accepted could be lost.
+    guard lifecycle != .leaving, lifecycle != .destroyed else { throw .ended }
   }
 
   /// Broadcasts a record, and applies it here.

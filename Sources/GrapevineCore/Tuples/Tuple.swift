@@ -102,6 +102,6 @@ public enum TupleError: Error, Equatable, Sendable {
   case membershipNeeded
   /// Tuples are disabled in the node's configuration.
   case disabled
-  /// The node has left.
+  /// The node is leaving, or has left.
   case ended
 }

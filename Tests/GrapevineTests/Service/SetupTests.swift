@@ -142,6 +142,20 @@ struct SetupTests {
     await answering.value
   }
 
+  @Test func `every write that succeeds while the node leaves reaches the cluster`() async throws {
+    let cluster = try await TestCluster.bootstrapped()
+    let node = try await cluster.start("writer")
+    let writing = Task {
+      var count = 0
+      while (try? await node.tuples.publish("key/\(count)", "value")) != nil { count += 1 }
+      return count
+    }
+    #expect(await eventually { await cluster.founder.tuples.count > 10 })
+    await node.leave()
+    let written = await writing.value
+    #expect(await eventually { await cluster.founder.tuples.count == written })
+  }
+
   @Test func `after leave, writes name the remedy and waits end`() async throws {
     let node = try await TestCluster.bootstrapped().founder
     let role = try await node.role("cache")
