@@ -70,7 +70,7 @@ extension Configuration {
 
   private func validate(_ rules: ScampRules) throws(ConfigurationError) {
     try check("viewCapacity", viewCapacity, 8...56)
-    try check("copies", rules.copies, 0...16)
+    try check("copies", rules.copies, 0...ScampRules.copiesLimit)
     try check("hopLimit", rules.hopLimit, 1...255)
     try check("walkLength", rules.walkLength, 0...Int(IndirectWalk.stepsLimit))
     for (name, value) in [("isolationTime", rules.isolationTime), ("lease", rules.lease ?? .seconds(1))]

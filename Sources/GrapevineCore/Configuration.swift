@@ -111,11 +111,20 @@ public struct Configuration: Sendable, Equatable {
 
   /// The maximum number of neighbours; from `viewTarget` to 56.
   ///
-  /// Two extra links may stay open while they drain, or while no other path connects their ends. For a full
-  /// view, set it to the size of the cluster.
+  /// Two extra links may stay open while they drain, or while no other path connects their ends.
   ///
-  /// Default: 5, the same as `viewTarget` (Leitão et al., DSN 2007 §5.1).
-  public var viewCapacity = 5
+  /// Default: depends on `overlay`. With HyParView it is 5 (Leitão et al., DSN 2007 §5.1), or `viewTarget` if
+  /// that is higher. With SCAMP and the full overlay it is 56, because their views grow with the cluster.
+  public var viewCapacity: Int {
+    get {
+      if let chosenViewCapacity { return chosenViewCapacity }
+      return if case .hyParView = overlay { max(5, viewTarget) } else { 56 }
+    }
+    set { chosenViewCapacity = newValue }
+  }
+
+  /// The value that the program assigned to `viewCapacity`; nil if it assigned none.
+  private var chosenViewCapacity: Int?
 
   /// The number of members that the node remembers as replacements for lost neighbours (HyParView's passive
   /// view size).
@@ -405,19 +414,6 @@ public struct Configuration: Sendable, Equatable {
 
   /// Creates the default configuration.
   public init() {}
-}
-
-/// How a node selects its neighbours.
-public enum OverlayKind: Sendable, Equatable {
-  /// HyParView (Leitão, Pereira, Rodrigues, DSN 2007): a small active and a larger passive view.
-  case hyParView
-  /// A full mesh: every member is a neighbour of every other member, up to `Configuration.viewCapacity`. For
-  /// clusters of up to 57 members.
-  case full
-  /// SCAMP (Ganesh, Kermarrec, Massoulié, IEEE ToC 52(2), 2003): partial views that grow with the logarithm of
-  /// the cluster. `Configuration.viewCapacity` bounds the links, of arcs in both directions together; the
-  /// partial view and the in-view have about (c+1) ln n arcs each.
-  case scamp(ScampRules)
 }
 
 /// How broadcasts spread through the cluster. With every strategy, lost reliable messages are detected

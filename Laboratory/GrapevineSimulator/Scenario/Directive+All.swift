@@ -21,7 +21,7 @@ extension Directive {
   static let settings: [Directive] = [
     setting(
       "overlay", [.place("kind", .word(overlays.map(\.word)))],
-      "How nodes come by their neighbours; full and scamp want 'view' to be large enough"
+      "How nodes choose their neighbours"
     ) { values, configuration in
       let named = overlays.first { $0.word == values.text("kind") }
       configuration.overlay = named?.kind ?? configuration.overlay

@@ -40,13 +40,9 @@ extension AgentCommand {
     OptionGroup("Redis", ["--redis-password", "--redis-min-members", "--redis-cut-off-after"]),
     OptionGroup(
       "Handlers", ["--on", "--on-missed", "--on-limit", "--on-timeout", "--answer", "--answer-limit"]),
-    OptionGroup("Overlay", ["--overlay", "--view", "--broadcast", "--fanout"]),
     OptionGroup(
-      "Dialects",
-      [
-        "--dialect", "--length-prefix", "--message-max-size", "--copies", "--lease", "--indirection",
-        "--heartbeat",
-      ]),
+      "Overlay", ["--overlay", "--view", "--copies", "--lease", "--indirection", "--broadcast", "--fanout"]),
+    OptionGroup("Dialects", ["--dialect", "--length-prefix", "--message-max-size", "--heartbeat"]),
     OptionGroup(
       "Control and output",
       ["--control", "--check", "--log-level", "--exit-at-end", "--no-member-events", "--no-deliveries"]),

@@ -76,7 +76,7 @@ struct AgentOptions: Sendable {
     try Self.checkDialect(arguments)
     var core = Configuration()
     Self.setJoining(of: &core, arguments)
-    Self.setOverlay(of: &core, arguments)
+    try Self.setOverlay(of: &core, arguments)
     core.broadcast = Self.broadcast(arguments)
     core.deliversHistory = arguments.text("--history") != "skip"
     core.savesLog = !arguments.has("--no-saved-log")
@@ -168,10 +168,12 @@ struct AgentOptions: Sendable {
   }
 
   private static func checkDialect(_ arguments: Arguments) throws(UsageError) {
-    guard let (dialect, option) = DialectTuning.options.first(where: { arguments.has($0.option.name) }) else {
-      return
+    for (dialect, option) in DialectTuning.options where arguments.has(option.name) {
+      let isOfScamp: Bool = DialectTuning.scampOptions.contains(option.name)
+      if isOfScamp, arguments.text("--overlay") == "scamp" { continue }
+      throw AgentCommand.table.failure(
+        "\(option.name) requires --dialect \(dialect)" + (isOfScamp ? " or --overlay scamp" : ""))
     }
-    throw AgentCommand.table.failure("\(option.name) requires --dialect \(dialect)")
   }
 
   private static func setTransport(of node: inout GossipNode.Configuration, _ arguments: Arguments) {
@@ -212,10 +214,10 @@ struct AgentOptions: Sendable {
   }
 
   /// Sets which members are neighbours, and how many.
-  private static func setOverlay(of core: inout Configuration, _ arguments: Arguments) {
+  private static func setOverlay(of core: inout Configuration, _ arguments: Arguments) throws(UsageError) {
     switch arguments.text("--overlay") {
-    case "scamp": (core.overlay, core.viewCapacity) = (.scamp(ScampRules()), 56)
-    case "full": (core.overlay, core.viewCapacity) = (.full, 56)
+    case "scamp": core.overlay = .scamp(try DialectTuning.scampRules(arguments))
+    case "full": core.overlay = .full
     default: break
     }
     if arguments.has("--view") {

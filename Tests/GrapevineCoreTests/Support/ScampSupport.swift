@@ -12,7 +12,6 @@ func scampConfiguration(_ change: (inout ScampRules) -> Void = { _ in }) -> Conf
   change(&rules)
   var configuration = World.small
   configuration.overlay = .scamp(rules)
-  configuration.viewCapacity = 56
   return configuration
 }
 

@@ -102,7 +102,8 @@ struct ScenarioParsingTests {
   @Test("settings that need each other may stand in any order")
   func order() throws {
     #expect(try read(least + "overlay scamp\nview 5 accepts 30").configuration.viewCapacity == 30)
-    #expect(refusal(of: least + "overlay scamp").hasPrefix("s.txt:3: found settings that cannot work; view"))
+    #expect(try read(least + "overlay scamp").configuration.viewCapacity == 56)
+    #expect(refusal(of: least + "overlay scamp\nview 5").contains("found settings that cannot work; view"))
   }
 
   @Test("every line about members is parsed as written")

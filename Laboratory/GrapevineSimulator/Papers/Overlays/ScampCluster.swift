@@ -36,7 +36,6 @@ struct ScampCluster {
     configuration.overlay = .scamp(rules)
     configuration.membership = nil
     configuration.tuples = nil
-    configuration.viewCapacity = 56
     configuration.passiveCapacity = 8
     configuration.datagramLimit = 512
     configuration.streamCapacity = 8

@@ -12,6 +12,9 @@ public struct ScampRules: Sendable, Equatable {
   /// 56 links suffice for 10^5 members.
   public var copies = 1
 
+  /// The highest value of `copies`.
+  package static var copiesLimit: Int { 16 }
+
   /// The hop limit for a forwarded subscription; 1 to 255.
   ///
   /// At the limit, the next member with space in its view accepts the subscription, or the subscription is
