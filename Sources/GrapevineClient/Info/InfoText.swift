@@ -39,7 +39,7 @@ enum InfoText {
     add(
       "left behind",
       names(info["leftBehind"]).map {
-        "\($0): too slow, and no longer waited for, so messages arrive late there or are lost"
+        "\($0): too slow or not responding, and no longer waited for, so messages arrive late there or are lost"
       })
     add("regions", regions(info))
     add("gateway", info["gateway"]?.text.map { "\($0) forwards messages between this region and others" })

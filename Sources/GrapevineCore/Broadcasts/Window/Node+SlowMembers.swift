@@ -145,25 +145,28 @@ extension Node {
 
 extension Notice.Kind {
   /// `member` is a slow consumer: it receives or reads messages more slowly than they are published. Back
-  /// pressure slows the publishers down to its speed.
+  /// pressure slows the publishers down to its speed. A member that has crashed can be reported too, in the
+  /// seconds before its failure is detected.
   ///
-  /// Speed up its reader or its network link. To stop waiting for slow consumers, set `slowMemberLimit`
-  /// (`--leave-slow-after`) on all members.
+  /// If it is still running, speed up its reader or its network link. To stop waiting for slow consumers, set
+  /// `slowMemberLimit` (`--leave-slow-after`) on all members.
   public static let slowMember: Notice.Kind = Notice.Kind("slowMember") { notice in
     """
-    \(notice.label) is a slow consumer, and senders are waiting for it: speed up its reader or its network \
-    link, or set slowMemberLimit (--leave-slow-after) on all members
+    \(notice.label) is a slow consumer or has stopped responding, and senders are waiting for it: if it is \
+    still running, speed up its reader or its network link, or set slowMemberLimit (--leave-slow-after) on \
+    all members
     """
   }
 
   /// `member` has been a slow consumer for `Configuration.slowMemberLimit`, so publishers no longer wait for
   /// it. It reports gaps unless it catches up from the retained messages.
   ///
-  /// Speed up its reader or its network link.
+  /// If it is still running, speed up its reader or its network link.
   public static let memberLeftBehind: Notice.Kind = Notice.Kind("memberLeftBehind") { notice in
     """
-    \(notice.label) is a slow consumer and is left behind, so senders no longer wait for it: it loses \
-    messages unless it catches up while they are retained. Speed up its reader or its network link
+    \(notice.label) is a slow consumer or has stopped responding, and is left behind, so senders no longer \
+    wait for it: it loses messages unless it catches up while they are retained. If it is still running, \
+    speed up its reader or its network link
     """
   }
 }
