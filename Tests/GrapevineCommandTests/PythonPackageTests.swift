@@ -16,7 +16,8 @@ import Testing
   struct PythonPackageTests {
     /// Each start of pytest costs as much as a short file.
     @Test(arguments: [
-      ["calls", "restarts", "asyncio"], ["processes", "hold", "group", "pages"], ["holders", "checks"],
+      ["calls", "restarts", "asyncio"], ["processes", "hold", "group", "pages"],
+      ["holders", "checks", "hung_commands"],
       ["discovery", "follower", "clocks"], ["deploys"],
       ["sharing", "listening", "interruptions", "lifetimes", "package"],
     ])

@@ -62,6 +62,20 @@ def test_the_tuple_lasts_from_a_success_until_enough_failures_in_a_row(
     assert program.wait(PATIENCE) == 0
 
 
+def test_the_tuple_returns_only_after_enough_successes_in_a_row(bed: PythonBed) -> None:
+    agent = bed.agent()
+    program = hold(bed, agent, SCRIPT, "--failures", "1", "--successes", "3")
+    for recoveries in range(2):
+        finish_checks(bed, 0, 0, 1, 0, 0)
+        assert not agent.tuples() and log(bed).count("the check succeeds") == recoveries
+        finish_checks(bed, 0)
+        until(agent.tuples)
+        finish_checks(bed, 1)
+        until(lambda: not agent.tuples())
+    program.terminate()
+    assert program.wait(PATIENCE) == 0
+
+
 def test_a_recovery_spares_the_tuple_of_another_writer(bed: PythonBed) -> None:
     agent = bed.agent()
     program = hold(bed, agent, "test ! -e sick", "--failures", "1")
@@ -147,7 +161,7 @@ def test_wrong_usage_names_the_option_and_runs_nothing(bed: PythonBed) -> None:
     for words in (
         ["--check"], ["--check", ""], [*check, *command], ["--interval", "0s", *check],
         ["--timeout", "0s", *check], ["--failures", "0", *check], ["--linger", "soon", *check],
-        ["--interval", "1s", *command], ["--linger", "1s", *command],
+        ["--interval", "1s", *command], ["--linger", "1s", *command], ["--successes", "0", *check],
     ):
         result = subprocess.run(
             [bed.program, "tuples", "hold", "--agent", agent.path, "k", "v", *words],

@@ -48,6 +48,8 @@ final class Handler: Sendable {
   private struct State {
     /// Commands that run.
     var running = 0
+    /// Those of the running commands that have failed and cannot be killed. Their events count as handled.
+    var hung: Int = 0
     /// Commands that the stop has cut off.
     var interrupted: Int = 0
     /// After the stop, the events for which idle threads had already been woken; nil before.
@@ -97,10 +99,12 @@ final class Handler: Sendable {
   }
 
   /// Whether a command runs, or its reports are on their way to the log.
-  var isRunning: Bool { state.withLock { $0.running + ($0.lastStarts ?? 0) > 0 } || !log.isEmpty }
+  var isRunning: Bool { state.withLock { $0.running - $0.hung + ($0.lastStarts ?? 0) > 0 } || !log.isEmpty }
 
   /// Events whose commands have not exited.
-  var openCount: Int { state.withLock { $0.running + $0.interrupted + backlog.unreadCount(of: cursor) } }
+  var openCount: Int {
+    state.withLock { $0.running - $0.hung + $0.interrupted + backlog.unreadCount(of: cursor) }
+  }
 
   /// Returns the number of dropped events that were not yet reported, and resets it.
   func takeMissed() -> Int { backlog.takeMissed(of: cursor) }
@@ -148,8 +152,8 @@ final class Handler: Sendable {
       }
       event.number = number
       if let sender = event.sender, let label = await names.label(of: sender) { event.take(label) }
-      var output = HandlerOutput()
-      let end = run(event, &output)
+      var (output, survivor): (HandlerOutput, KilledCommand?) = (HandlerOutput(), nil)
+      let end = run(event, &output) { survivor = $0 }
       let isInterrupted: Bool = await isInterrupted(end)
       if !isInterrupted {
         if end.fault == nil {
@@ -158,13 +162,24 @@ final class Handler: Sendable {
           applied?.recordFailure(of: event.applied(by: option), at: event.key)
         }
         intake.forget(event.number)
-        applied?.didEnd(event.key)
       }
       log.add(output.finish().map { .output($0) } + [.end(end)])
+      if !isInterrupted {
+        if let survivor { wait(for: survivor) }
+        applied?.didEnd(event.key)
+      }
       state.withLock {
         ($0.running, $0.interrupted) = ($0.running - 1, $0.interrupted + (isInterrupted ? 1 : 0))
       }
     }
+  }
+
+  /// Blocks this thread until a command that cannot be killed has exited, so that no commands pile up behind
+  /// it.
+  private func wait(for survivor: KilledCommand) {
+    state.withLock { $0.hung += 1 }
+    survivor.waitForExit()
+    state.withLock { $0.hung -= 1 }
   }
 
   /// Returns whether a command has failed while the agent stops, as when a signal reaches all of their processes.
@@ -185,14 +200,16 @@ final class Handler: Sendable {
   }
 
   /// Runs the command for an event.
-  private func run(_ event: HandlerEvent, _ output: inout HandlerOutput) -> ShellRun.End {
+  private func run(_ event: HandlerEvent, _ output: inout HandlerOutput, didSurvive: (KilledCommand) -> Void)
+    -> ShellRun.End
+  {
     if let number = event.number { intake.spool?.didStart(number) }
     record(event, isRunning: true)
     let run = ShellRun(
       command: option.command, environment: event.variables.all, patience: limits.time, joinsErrors: true)
     return run.run(
       event.input.withUnsafeBytes { Array($0) }, take: { output.take($0) },
-      didStart: { record(event, isRunning: true, process: $0) })
+      didStart: { record(event, isRunning: true, process: $0) }, didSurvive: didSurvive)
   }
 }
 

@@ -12,7 +12,7 @@ import Synchronization
 /// Runs checks, and holds a tuple by their verdict.
 final class CheckedHold: Sendable {
   private struct State {
-    /// Nil before the first check has ended.
+    /// Nil until a check has failed, or enough checks have succeeded.
     var isHealthy: Bool?
     var isStopped: Bool = false
     /// The process group of the running check.
@@ -37,7 +37,12 @@ final class CheckedHold: Sendable {
   /// Runs until a signal arrives, or another writer ends the tuple.
   static func run(_ call: TuplesCall, _ check: HealthCheck) throws(ControlFailure) -> Never {
     let (hold, value): (CheckedHold, [UInt8]) = (try CheckedHold(check), try call.value())
-    Signals.block()
+    // A container's first process inherits all orphans there, such as the children of a killed check.
+    let reapsOrphans: Bool = getpid() == 1
+    // If it is ignored, the system discards the exit status of children (waitpid(2)).
+    signal(SIGCHLD, SIG_DFL)
+    Signals.block(reapsOrphans ? [SIGCHLD] : [])
+    if reapsOrphans { try start("reaper") { reapOrphans() } }
     try start("check") { hold.repeatChecks() }
     try start("holder") { hold.keep(TupleHolder(call, value)) }
     _ = Signals.wait()
@@ -54,6 +59,14 @@ final class CheckedHold: Sendable {
   private static func start(_ name: String, _ body: @escaping @Sendable () -> Void) throws(ControlFailure) {
     let error: Int32 = startThread(name: name, stackBytes: 1 << 20, body)
     guard error == 0 else { throw ControlFailure("cannot start a thread", error: error) }
+  }
+
+  private static func reapOrphans() {
+    var (signals, number): (sigset_t, Int32) = (Signals.set([SIGCHLD]), 0)
+    while true {
+      _ = sigwait(&signals, &number)
+      OwnChildren.reapOrphans()
+    }
   }
 
   private static func sleep(until end: Instant) {
@@ -84,29 +97,45 @@ final class CheckedHold: Sendable {
   }
 
   private func repeatChecks() {
-    let shell = ShellRun(command: check.command, patience: check.timeout, joinsErrors: true)
-    var failures: Int = 0
+    var streak: (failures: Int, successes: Int) = (0, 0)
+    var survivor: KilledCommand?
     while !state.withLock({ $0.isStopped }) {
       var output: [UInt8] = []
       let next: Instant = MonotonicClock.now() + check.interval
-      let fault: String? = shell.run(
-        [], take: { output += $0.prefix(Self.outputLimit - output.count) },
-        didStart: { process in
-          state.withLock { if $0.isStopped { kill(-process, SIGKILL) } else { $0.process = process } }
-        }
-      ).fault
-      failures = fault == nil ? 0 : failures + 1
+      let fault: String? =
+        survivor == nil ? runCheck(&output) { survivor = $0 } : "an earlier check is still running"
+      streak = fault == nil ? (0, streak.successes + 1) : (streak.failures + 1, 0)
       let isChanged: Bool = state.withLock { state in
-        let isHealthy: Bool = failures < (state.isHealthy == true ? check.failures : 1)
-        state.process = nil
+        let isHealthy: Bool = fault == nil
+        let needed: Int = isHealthy ? check.successes : state.isHealthy == true ? check.failures : 1
+        guard max(streak.failures, streak.successes) >= needed else { return false }
         return exchange(&state.isHealthy, with: isHealthy) != isHealthy && !state.isStopped
       }
       if isChanged {
         _ = Standard.write([0], to: alarm[1])
-        log(fault, failures: failures, output)
+        log(fault, failures: streak.failures, output)
       }
+      if survivor?.waitForExit(until: next) == true { survivor = nil }
       Self.sleep(until: next)
     }
+  }
+
+  /// Runs one check. Returns its failure, in words; nil for a success.
+  private func runCheck(_ output: inout [UInt8], didSurvive: (KilledCommand) -> Void) -> String? {
+    var isHung: Bool = false
+    let fault: String? = ShellRun(command: check.command, patience: check.timeout, joinsErrors: true).run(
+      [], take: { output += $0.prefix(Self.outputLimit - output.count) },
+      didStart: { process in
+        state.withLock { if $0.isStopped { kill(-process, SIGKILL) } else { $0.process = process } }
+      },
+      didSurvive: {
+        isHung = true
+        didSurvive($0)
+      }
+    ).fault
+    state.withLock { $0.process = nil }
+    if isHung, let fault { TupleHolder.log("no check starts until the last one exits, because \(fault)") }
+    return fault
   }
 
   private func log(_ fault: String?, failures: Int, _ output: [UInt8]) {

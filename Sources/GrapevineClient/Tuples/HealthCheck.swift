@@ -9,9 +9,11 @@ struct HealthCheck: Sendable, Equatable {
   let interval: Nanoseconds
   let timeout: Nanoseconds
   let failures: Int
+  let successes: Int
   let linger: Nanoseconds
 
-  /// The defaults are `periodSeconds`, `timeoutSeconds` and `failureThreshold` of Kubernetes' probes
+  /// The defaults are `periodSeconds`, `timeoutSeconds`, `failureThreshold` and `successThreshold` of
+  /// Kubernetes' probes
   /// (https://kubernetes.io/docs/tasks/configure-pod-container/configure-liveness-readiness-startup-probes/#configure-probes).
   static let options: [Option] = [
     Option(
@@ -27,6 +29,9 @@ struct HealthCheck: Sendable, Equatable {
     Option(
       name: "--failures", placeholder: "N", value: .integer(1...1_000_000, default: 3),
       help: "Remove the tuple after this many consecutive failed checks"),
+    Option(
+      name: "--successes", placeholder: "N", value: .integer(1...1_000_000, default: 1),
+      help: "Write the tuple after this many consecutive successful checks"),
     Option(
       name: "--linger", placeholder: "TIME", value: .time(0...86_400, default: 0),
       help: "On SIGTERM, remove the tuple, then wait this long before exiting"),
@@ -46,7 +51,8 @@ struct HealthCheck: Sendable, Equatable {
       throw table.failure("COMMAND is missing; give it after --, or use --check")
     }
     func time(_ name: String) -> Nanoseconds { Nanoseconds(arguments.seconds(name) * 1e9) }
-    (command, failures) = (arguments.text("--check"), arguments.integer("--failures"))
+    command = arguments.text("--check")
+    (failures, successes) = (arguments.integer("--failures"), arguments.integer("--successes"))
     (interval, timeout, linger) = (time("--interval"), time("--timeout"), time("--linger"))
     // A script passes an empty command when its variable is not set, and the shell would call that a success.
     guard !command.allSatisfy(\.isWhitespace) else { throw table.failure("--check is empty") }

@@ -152,8 +152,8 @@ package enum TuplesVerb: String, CaseIterable, Sendable {
       shell, the exit code is 127 if the command is not found, and 126 if it cannot be executed.
 
       With --check, this process runs next to your service, and waits for the agent if none is running.
-      The first successful check writes the tuple. Each change of state is logged to standard error with
-      the check's output.
+      Each change of state is logged to standard error with the check's output. If a check times out and
+      cannot be killed, no other check starts until it exits, and each interval counts as a failure.
 
       The tuple is written again after the agent restarts, unless another writer has removed or replaced
       it. In that case a COMMAND keeps running, and --check exits. Use a separate key for each instance.

@@ -145,7 +145,8 @@ package final class ChildProcess {
     outgoing = []
   }
 
-  private func closeOutput() {
+  /// Closes the pipe from its standard output, so that its next write raises SIGPIPE.
+  func closeOutput() {
     if output >= 0 { close(output) }
     output = -1
   }
@@ -170,6 +171,13 @@ package final class ChildProcess {
       if result < 0, errno == EINTR { continue }
       return result != 0
     }
+  }
+
+  /// Whether a process has exited and is not reaped yet; false where there is no /proc. A process's state
+  /// follows its name in parentheses (proc_pid_stat(5)).
+  package static func isZombie(_ process: pid_t) -> Bool {
+    let status: [UInt8] = (try? readFile("/proc/\(process)/stat", limit: 4_096)) ?? []
+    return status[(status.lastIndex(of: UInt8(ascii: ")")) ?? 0)...].starts(with: ") Z".utf8)
   }
 
   /// How it ended, as text.

@@ -51,6 +51,9 @@ package struct ShellRun {
   /// Chosen here.
   private static let pauses: (first: Int32, last: Int32) = (2, 50)
 
+  /// How long a killed command may take to exit before it is reported as still running.
+  private static let killTimeout: Nanoseconds = 500_000_000
+
   /// Runs the command.
   ///
   /// Processes that it left in the background may keep running, but their output is not read.
@@ -59,7 +62,12 @@ package struct ShellRun {
   ///   - input: Its standard input.
   ///   - take: Receives its output, chunk by chunk.
   ///   - didStart: Receives its process.
-  package func run(_ input: [UInt8], take: ([UInt8]) -> Void, didStart: (pid_t) -> Void = { _ in }) -> End {
+  ///   - didSurvive: Receives the command if it has failed and cannot be killed. Wait for its exit before you
+  ///     run it again, so that hung processes do not pile up.
+  package func run(
+    _ input: [UInt8], take: ([UInt8]) -> Void, didStart: (pid_t) -> Void = { _ in },
+    didSurvive: (KilledCommand) -> Void = { _ in }
+  ) -> End {
     let start = MonotonicClock.now()
     let child: ChildProcess
     do throws(SystemFailure) {
@@ -72,7 +80,9 @@ package struct ShellRun {
       return End(fault: "it cannot be started: \(cause)")
     }
     didStart(child.pid)
-    let fault = follow(child, input[...], until: patience.map { start + $0 } ?? .never, take)
+    let fault: String? =
+      follow(child, input[...], until: patience.map { start + $0 } ?? .never, take)
+      .map { kill(child, because: $0, didSurvive) } ?? (child.status == 0 ? nil : child.statusText)
     // A shell reports the signal of its own child as an exit code above 128 (POSIX, Shell Command Language, 2.8.2).
     let isSignalled: Bool = [SIGTERM, SIGINT, SIGHUP, SIGKILL].contains {
       child.status == $0 || child.status == (128 + $0) << 8
@@ -82,7 +92,7 @@ package struct ShellRun {
       isSignalled: isSignalled && fault == child.statusText)
   }
 
-  /// Feeds and reads the command until it ends. Returns the failure, in words.
+  /// Feeds and reads the command until it exits, or until it must be killed. Then it returns the reason.
   private func follow(
     _ child: ChildProcess, _ input: ArraySlice<UInt8>, until end: Instant, _ take: ([UInt8]) -> Void
   ) -> String? {
@@ -97,12 +107,13 @@ package struct ShellRun {
       if !output.isEmpty { take(output) }
       pause = output.isEmpty ? min(pause * 2, Self.pauses.last) : Self.pauses.first
       if hasEnded { lastReads -= 1 }
-      if hasEnded, output.isEmpty || lastReads == 0 { return child.status == 0 ? nil : child.statusText }
+      if hasEnded, output.isEmpty || lastReads == 0 { return nil }
       guard printed <= outputLimit else {
-        return kill(child, "it printed more than \(outputLimit) bytes")
+        child.closeOutput()
+        return "it printed more than \(outputLimit) bytes"
       }
       guard MonotonicClock.now() < end else {
-        return kill(child, "it timed out after \(Fixed.short(Double(patience ?? 0) / 1e9)) s")
+        return "it timed out after \(Fixed.short(Double(patience ?? 0) / 1e9)) s"
       }
     }
   }
@@ -125,10 +136,15 @@ package struct ShellRun {
     _ = poll(&ends, 2, milliseconds)
   }
 
-  /// Ends a command and all that it started.
-  private func kill(_ child: ChildProcess, _ reason: String) -> String {
+  /// Kills a command and all that it started. Returns the failure, in words.
+  private func kill(_ child: ChildProcess, because reason: String, _ didSurvive: (KilledCommand) -> Void)
+    -> String
+  {
     child.signal(SIGKILL)
-    child.reap(waiting: true)
-    return reason
+    child.closeInput()
+    let killed = KilledCommand(child: child)
+    if killed.waitForExit(until: MonotonicClock.now() + Self.killTimeout) { return reason }
+    didSurvive(killed)
+    return "\(reason) and cannot be killed (process \(child.pid) or one that it started)"
   }
 }

@@ -80,13 +80,12 @@ struct TupleFollower: Sendable {
     return true
   }
 
-  /// Whether the leader of a process group runs, and is no zombie. Its state follows its name in parentheses (proc_pid_stat(5)).
+  /// Whether the leader of a process group runs, and is no zombie.
   static func isRunning(_ process: pid_t) -> Bool {
     guard process > 0, process != getpid(), getpgid(process) == process, kill(process, 0) == 0 else {
       return false
     }
-    let status: [UInt8] = (try? readFile("/proc/\(process)/stat", limit: 4_096)) ?? []
-    return !status[(status.lastIndex(of: UInt8(ascii: ")")) ?? 0)...].starts(with: ") Z".utf8)
+    return !ChildProcess.isZombie(process)
   }
 
   /// - Parameters:
