@@ -12,12 +12,12 @@ from ._blocking import BlockingRunner, finish
 from ._feeds import Change, Event
 from ._node import TIMEOUT, AsyncNode
 from ._protocol import (
-    ConditionFailed, Data, Entry, Error, Loss, Member, Message, Question, Unavailable, Unconfirmed)
+    ConditionFailed, Data, Entry, Error, Loss, Member, Message, Question, Truncated, Unavailable, Unconfirmed)
 from ._streams import AsyncStream, Mirror
 
 __all__ = [
     "Change", "ConditionFailed", "Entry", "Error", "Loss", "Member", "Message", "Mirror", "Node", "Question",
-    "Stream", "Unavailable", "Unconfirmed", "connect", "start",
+    "Stream", "Truncated", "Unavailable", "Unconfirmed", "connect", "start",
 ]
 
 __version__: str = "0.9.0"
@@ -98,7 +98,7 @@ class Node:
     ) -> list[tuple[str, bytes]]:
         """Asks all other members, or some, and returns the names and answers that come `within` a time.
 
-        `tag` is KEY=VALUE. The timeout begins after `within`.
+        `tag` is KEY=VALUE. The timeout begins after `within`. Raises Truncated if an answer is incomplete.
         """
         return finish(self._inner.ask(question, to=to, tag=tag, within=within, timeout=timeout))
 

@@ -122,7 +122,7 @@ class AsyncNode:
     ) -> list[tuple[str, bytes]]:
         """Asks all other members, or some, and returns the names and answers that come `within` a time.
 
-        `tag` is KEY=VALUE. The timeout begins after `within`.
+        `tag` is KEY=VALUE. The timeout begins after `within`. Raises Truncated if an answer is incomplete.
         """
         if tag is not None and "=" not in tag:
             raise ValueError(f"tag is {tag!r}: use the text KEY=VALUE")
@@ -135,7 +135,7 @@ class AsyncNode:
             *[f"tag={tag}"] * (tag is not None))
         wait: float | None = None if timeout is None else within + timeout
         answer: Answer = await self._ask(line + data, wait, is_write=True, is_long=True)
-        return [(protocol.sender(reply), protocol.payload(reply)) for reply in answer if "payload" in reply]
+        return protocol.replies(answer)
 
     async def questions(self, *, timeout: float | None = TIMEOUT) -> AsyncStream[Question]:
         """Returns the questions of other members. Each goes to one reader at this agent."""

@@ -39,6 +39,13 @@ class Unconfirmed(Error):
     """The agent has not answered a write. The write may have been done, and is not repeated."""
 
 
+class Truncated(Error):
+    """The `members` sent only the beginning of their answers. `answers` has all answers, including those."""
+
+    members: list[str]
+    answers: list[tuple[str, bytes]]
+
+
 class Message(NamedTuple):
     """A broadcast, or a direct message. `sender` is a name or an address, as `send` accepts it.
 
@@ -152,6 +159,18 @@ def payload(line: Line) -> bytes:
 def sender(line: Line) -> str:
     """Returns the most useful name of a line's member. Only its run is known before it is listed."""
     return str(line.get("name") or line.get("address") or line.get("sender") or line["member"])
+
+
+def replies(answer: Answer) -> list[tuple[str, bytes]]:
+    """Returns the names and payloads of the replies to `ask`. Raises Truncated if one is incomplete."""
+    found: list[tuple[str, bytes]] = [(sender(line), payload(line)) for line in answer if "payload" in line]
+    if members := [sender(line) for line in answer if line.get("truncated")]:
+        error: Truncated = Truncated(
+            f"the answer of {', '.join(members)} is truncated: it exceeds that agent's --answer-limit, "
+            "or this agent's --message-limit", "truncated")
+        error.members, error.answers = members, found
+        raise error
+    return found
 
 
 def key(line: Line) -> str:

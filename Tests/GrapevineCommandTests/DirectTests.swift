@@ -105,7 +105,7 @@ struct DirectWordTests {
 struct AnswerProgramTests {
   private func answer(_ command: String, to question: String, limit: Int = 100) throws -> String {
     String(
-      decoding: try AnswerProgram(command: command, limit: limit).output(for: Array(question.utf8)),
+      decoding: try AnswerProgram(command: command, limit: limit).output(for: Array(question.utf8)).bytes,
       as: UTF8.self)
   }
 
@@ -123,10 +123,10 @@ struct AnswerProgramTests {
     let told = Mutex<[String]>([])
     var program = AnswerProgram(command: "printf 0123456789", limit: 4)
     program.warn = { text in told.withLock { $0.append(text) } }
-    #expect(try program.output(for: []) == Array("0123".utf8))
+    #expect(try program.output(for: []) == (Array("0123".utf8), true))
     #expect(told.withLock { $0.count } == 1 && told.withLock { $0[0].contains("10 bytes") })
     program = AnswerProgram(command: "printf 0123", limit: 4, warn: program.warn)
-    #expect(try program.output(for: []) == Array("0123".utf8))
+    #expect(try program.output(for: []) == (Array("0123".utf8), false))
     #expect(told.withLock { $0.count } == 1)
   }
 
@@ -297,13 +297,35 @@ struct DirectEndToEndTests {
 
   @Test func `all answers are printed, also at the greatest length`() throws {
     let (directory, length) = (try TemporaryDirectory(), 1 << 20)
-    let options = ["--answer", "head -c \(length) /dev/zero | tr -c x x", "--answer-limit", "1Mi"]
+    let options = ["--answer", "head -c \(length) /dev/zero | tr -c x x"]
     let running = try agents([("a", [])] + (1...3).map { ("m\($0)", options) }, in: directory)
     let asked = try RunningProgram(["ask", "--within", "120", "?", "--agent", directory.file("a.sock")])
       .finish()
     #expect(asked.code == 0, "\(asked.error)")
     let lengths: [Int] = Array(asked.output.utf8).split(separator: 10).map(\.count)
     #expect(lengths == [Int](repeating: 3 + length, count: 3))
+    for one in running { one.process.terminate() }
+    for one in running { #expect(one.finish().code == 0) }
+  }
+
+  @Test(arguments: [
+    (asker: [String](), answerer: ["--answer", "seq 1000", "--answer-limit", "10"], length: 10),
+    (asker: [], answerer: ["--answer", "yes"], length: 1 << 20),
+    (asker: ["--message-limit", "64Ki"], answerer: ["--answer", "seq 100000"], length: 1_148),
+  ])
+  func `a truncated answer is printed, reported, and an error`(
+    asker: [String], answerer: [String], length: Int
+  ) throws {
+    let directory = try TemporaryDirectory()
+    let running = try agents([("a", asker), ("b", answerer)], in: directory)
+    let ask = ["ask", "--within", "120", "?", "--agent", directory.file("a.sock")]
+    let text = try RunningProgram(ask + ["--to", "b"]).finish()
+    #expect(text.code == 2 && text.error.contains("the reply of b is truncated"), "\(text.error)")
+    #expect(text.output.hasPrefix("b\t"))
+    let json = try RunningProgram(ask + ["--json"]).finish()
+    let reply = try JSONReader.read(try #require(Array(json.output.utf8).split(separator: 10).first))
+    #expect(json.code == 2 && reply["truncated"] == .bool(true))
+    #expect(reply["payload"]?.text?.utf8.count == length)
     for one in running { one.process.terminate() }
     for one in running { #expect(one.finish().code == 0) }
   }

@@ -184,6 +184,18 @@ def test_direct_messages_and_questions_reach_one_reader(pair):
         one.send("nobody", "")
 
 
+def test_a_long_answer_is_whole_and_a_truncated_one_raises(bed):
+    bed.agent("--answer", "seq 1000")
+    bed.agent("--answer", "seq 1000", "--answer-limit", "3")
+    whole = ("m1", "\n".join(map(str, range(1, 1001))).encode())
+    with grapevine.connect(bed.agent().path) as node:
+        until(lambda: len(node.members()) == 3)
+        assert node.ask("", to="m1", within=PATIENCE) == [whole]
+        with pytest.raises(grapevine.Truncated, match="m2 is truncated") as caught:
+            node.ask("", to=["m1", "m2"], within=PATIENCE)
+    assert caught.value.members == ["m2"] and sorted(caught.value.answers) == [whole, ("m2", b"1\n2")]
+
+
 def test_threads_share_a_node_and_close_wakes_a_reader(pair):
     one, _ = pair
     with ThreadPoolExecutor(40) as pool:

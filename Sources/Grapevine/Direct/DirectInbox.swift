@@ -155,13 +155,14 @@ final class DirectInbox {
     case .question:
       let question = MemberQuestion(
         sender: record.sender, run: record.run, payload: payload, isTagged: record.isTagged,
-        call: record.call, node: node)
+        detectsTruncation: record.detectsTruncation, call: record.call, node: node)
       if !record.isInquiry { overhear?(.question(question)) }
       guard !isInline else { return forResponder.append(question) }
       (record.isInquiry ? inquiries : questions).push(question)
     case .answer:
       let answer = MemberAnswer(
-        sender: record.sender, run: record.run, payload: payload, isTagged: record.isTagged)
+        sender: record.sender, run: record.run, payload: payload, isTagged: record.isTagged,
+        isTruncated: record.isTruncated)
       take(answer, to: record.call)
     }
   }

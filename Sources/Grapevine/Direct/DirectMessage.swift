@@ -45,6 +45,8 @@ public struct MemberQuestion: DirectContent, Sendable {
   public let payload: [UInt8]
   /// Whether the payload is a typed message.
   public let isTagged: Bool
+  /// Whether the requester can be told that a reply is truncated. Releases up to 0.8.0 cannot.
+  package var detectsTruncation: Bool = false
   let call: UInt64
   let node: WeakNode
 
@@ -56,9 +58,16 @@ public struct MemberQuestion: DirectContent, Sendable {
   ///   `DirectError.notConnected` if the node has left, `DirectFailure` if the reply was not acknowledged,
   ///   `CodingFailure` if the value cannot be encoded, or `CancellationError`.
   public nonisolated(nonsending) func answer(_ content: some MessageContent) async throws {
+    try await answer(content, truncation: AnswerTruncation())
+  }
+
+  /// Replies with content that is, or may become, truncated.
+  package nonisolated(nonsending) func answer(_ content: some MessageContent, truncation: AnswerTruncation)
+    async throws
+  {
     guard let node = node.node else { throw DirectError.notConnected }
     let message = try node.encode(content)
-    try await node.sendConfirmed { try $0.answer(call, with: message) }
+    try await node.sendConfirmed { try $0.answer(call, with: message, truncation: truncation) }
   }
 }
 
@@ -77,6 +86,12 @@ public struct MemberAnswer: DirectContent, Sendable {
   public let payload: [UInt8]
   /// Whether the payload is a typed message.
   public let isTagged: Bool
+  /// Whether `payload` is only the beginning of the reply. The node also reports the notice
+  /// `answerTruncated`.
+  ///
+  /// Only an agent truncates a reply, for example when its `--answer` command prints more than 1 MiB. Agents
+  /// before 0.9.0 truncate without setting this flag.
+  public internal(set) var isTruncated: Bool = false
 }
 
 /// The replies to a request, in order of arrival.

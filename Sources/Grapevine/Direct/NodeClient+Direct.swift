@@ -23,9 +23,11 @@ extension NodeClient {
     }
   }
 
-  func answer(_ call: UInt64, with message: EncodedMessage) throws(DirectError) -> Attempt<UInt64> {
+  func answer(_ call: UInt64, with message: EncodedMessage, truncation: AnswerTruncation) throws(DirectError)
+    -> Attempt<UInt64>
+  {
     try transmit(message) { node, bytes, now throws(DirectError) in
-      try node.answer(call, with: bytes, isTagged: message.isTagged, now: now)
+      try node.answer(call, with: bytes, isTagged: message.isTagged, truncation: truncation, now: now)
     }
   }
 

@@ -405,7 +405,8 @@ actor Agent {
     guard let command = options.answerCommand else { return }
     let answering = try EventLoop(name: "answers")
     var program = AnswerProgram(
-      command: command, limit: min(options.answerLimit ?? node.directLimit, node.inputLimit))
+      command: command, limit: min(options.answerLimit ?? AnswerProgram.outputLimit, node.inputLimit),
+      hasChosenLimit: options.answerLimit != nil)
     program.warn = { [log] in log.complain($0) }
     program.find = { [weak node] in await node?.members.member($0) }
     Task(executorPreference: answering) { await program.answer(node.questions, on: answering) }

@@ -129,8 +129,8 @@ package enum AgentCommand {
         name: "--answer", placeholder: "COMMAND", value: .text(default: ""),
         help:
           "Reply to requests from 'grapevine ask' with the output of this shell command, which reads the "
-          + "request from standard input. Output beyond --answer-limit is truncated, with a warning on "
-          + "standard error. Above 1 MiB, no reply is sent",
+          + "request from standard input. Output beyond --answer-limit is truncated, and the "
+          + "requester is told so",
         defaultText: "no replies"),
       Option(
         name: "--probe-interval", placeholder: "TIME", value: .time(0.1...60, default: 1),
@@ -333,10 +333,9 @@ package enum AgentCommand {
       help: "Own a share of this role's keys; see 'grapevine owner'. Repeatable",
       defaultText: "none"),
     Option(
-      name: "--answer-limit", placeholder: "BYTES", value: .integer(1...1 << 20, default: 1),
-      help:
-        "Truncate the output of --answer to this size",
-      defaultText: "one datagram"),
+      name: "--answer-limit", placeholder: "BYTES",
+      value: .integer(1...AnswerProgram.outputLimit, default: AnswerProgram.outputLimit),
+      help: "Truncate the output of --answer to this size", defaultText: "1 MiB"),
     Option(
       name: "--message-limit", placeholder: "BYTES",
       value: .integer(64 << 10...1 << 30, default: TransferRules().limit),

@@ -20,6 +20,9 @@ struct AnswerProgram: Sendable {
   let command: String
   /// The maximum length of an answer, in bytes; longer output is truncated.
   let limit: Int
+  /// Whether the user has set `--answer-limit`. Otherwise askers before 0.9.0 that do not accept a long
+  /// answer receive one datagram, which is what agents before 0.9.0 send them.
+  var hasChosenLimit: Bool = false
   /// The command's timeout. Chosen here: longer than most questions last.
   var patience: Nanoseconds = 30_000_000_000
   /// Finds the member that asks.
@@ -28,22 +31,39 @@ struct AnswerProgram: Sendable {
   var warn: @Sendable (String) -> Void = { Standard.error("grapevine agent: \($0)\n") }
 
   /// Bytes of output after which a command is killed. Chosen here: longer things are files.
-  private static let outputLimit = 1 << 20
+  static let outputLimit = 1 << 20
 
   /// Answers questions until the node leaves.
   ///
   /// - Parameter executor: The loop that sends the answers while the next command runs.
   func answer(_ questions: DirectSequence<MemberQuestion>, on executor: EventLoop) async {
     for await question in questions {
+      var survivor: KilledCommand?
       do {
-        let answer = try output(for: question.payload, await variables(question))
-        // Detecting a crashed asker needs seconds, and other questions do not wait for that. A lost answer is
-        // harmless.
-        Task(executorPreference: executor) { try? await question.answer(answer) }
+        let (answer, isTruncated): ([UInt8], Bool) = try output(
+          for: question.payload, await variables(question), detectsTruncation: question.detectsTruncation
+        ) { survivor = $0 }
+        // Detecting a crashed asker needs seconds, and other questions do not wait for that.
+        Task(executorPreference: executor) { await send(answer, isTruncated: isTruncated, to: question) }
         await Task.yield()
       } catch {
         warn("the --answer command failed: \(error)")
       }
+      survivor?.waitForExit()
+    }
+  }
+
+  private func send(_ answer: [UInt8], isTruncated: Bool, to question: MemberQuestion) async {
+    let truncation = AnswerTruncation(
+      isTruncated: isTruncated, allowsFallback: question.detectsTruncation || !hasChosenLimit)
+    do {
+      try await question.answer(answer, truncation: truncation)
+    } catch DirectFailure.timedOut {
+      warn(
+        "a reply of \(answer.count) bytes was not acknowledged: the requester may have received none, or only its beginning"
+      )
+    } catch {
+      // The asker is gone or has stopped waiting, or this agent is leaving.
     }
   }
 
@@ -58,21 +78,32 @@ struct AnswerProgram: Sendable {
 
   /// Runs the command with the question on its standard input. Returns its output without trailing newlines.
   ///
-  /// - Parameter environment: Variables besides those of this process.
+  /// - Parameters:
+  ///   - environment: Variables besides those of this process.
+  ///   - detectsTruncation: Whether the asker can be told of a truncation. Only then does a command that is
+  ///     killed for printing too much produce an answer.
+  ///   - didSurvive: Receives the command if it cannot be killed.
   /// - Throws: When the command cannot be started, exits with a code other than 0, or times out.
   func output(
-    for question: [UInt8], _ environment: [String: String] = [:]
-  ) throws(AnswerFailure) -> [UInt8] {
+    for question: [UInt8], _ environment: [String: String] = [:], detectsTruncation: Bool = false,
+    didSurvive: (KilledCommand) -> Void = { _ in }
+  ) throws(AnswerFailure) -> (bytes: [UInt8], isTruncated: Bool) {
     var output: [UInt8] = []
     let run = ShellRun(
       command: command, environment: environment, patience: patience, outputLimit: Self.outputLimit)
-    if let fault = run.run(question, take: { output += $0 }).fault { throw AnswerFailure(description: fault) }
+    if let fault = run.run(question, take: { output += $0 }, didSurvive: didSurvive).fault {
+      guard output.count > Self.outputLimit, detectsTruncation else {
+        throw AnswerFailure(description: fault)
+      }
+      warn("the reply of the --answer command was truncated to \(limit) bytes: \(fault)")
+      return (Array(output.prefix(limit)), true)
+    }
     while output.last == UInt8(ascii: "\n") { output.removeLast() }
     if output.count > limit {
       warn(
         "the --answer command printed \(output.count) bytes, and the reply was truncated to \(limit): raise --answer-limit"
       )
     }
-    return Array(output.prefix(limit))
+    return (Array(output.prefix(limit)), output.count > limit)
   }
 }

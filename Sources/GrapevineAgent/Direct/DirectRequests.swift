@@ -143,6 +143,7 @@ extension ControlRequest {
                 if let member { MemberReport.names(of: member, &object) }
                 object.field("member", reply.run.description)
                 reply.payload.withUnsafeBytes { object.field("payload", payload: $0) }
+                if reply.isTruncated { object.field("truncated", true) }
               }
             }
           }

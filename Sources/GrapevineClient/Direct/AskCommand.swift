@@ -31,9 +31,9 @@ package enum AskCommand {
     ],
     notes: """
       Only agents started with --answer COMMAND reply. The command reads the request from standard input,
-      and its output is the reply. The replying agent truncates that output to its --answer-limit, one
-      datagram by default, and only its own log reports the truncation. A command that prints more than 1
-      MiB is killed, and sends no reply.
+      and its output is the reply. The replying agent truncates that output to its --answer-limit, 1 MiB
+      by default. A truncated reply is printed, and reported on standard error; with --json it also has
+      "truncated": true. Agents before 0.9.0 truncate at one datagram by default, and do not report it.
 
       Each line of text output contains a member's name or address, a tab and the reply. Control
       characters are shown as \\xNN.
@@ -41,7 +41,10 @@ package enum AskCommand {
     exitCodes: [
       (ExitCode.success, "every member that was asked replied"),
       (ExitCode.failure, "no agent is running, the agent did not respond, or there is no such member"),
-      (ExitCode.broken, "the timeout expired before all members replied, or there was no member to ask"),
+      (
+        ExitCode.broken,
+        "the timeout expired before all members replied, a reply was truncated, or there was no member to ask"
+      ),
       (ExitCode.usage, "invalid command line"),
     ],
     example: """
@@ -76,10 +79,17 @@ package enum AskCommand {
     }
     let milliseconds = Int32(clamping: (words.time?.asNanoseconds ?? 0) / 1_000_000)
     let patience = SendCommand.patience &+ min(milliseconds, 1 << 30)
+    var isAnyTruncated: Bool = false
     return DirectCall("ask", arguments).run(try request(), patience: patience) { line, isEnd in
       guard isEnd else {
         let name = line["name"]?.text ?? line["address"]?.text ?? line["member"]?.text ?? "?"
         let answer = Terminal.printable(line["payload"]?.text ?? "")
+        if line["truncated"] == .bool(true) {
+          isAnyTruncated = true
+          Standard.error(
+            "grapevine ask: the reply of \(Terminal.printable(name)) is truncated: it exceeds that agent's "
+              + "--answer-limit, or this agent's --message-limit\n")
+        }
         return ("\(Terminal.printable(name))\t\(answer)\n", ExitCode.success)
       }
       let (answers, expected) = (line["answers"]?.count ?? 0, line["expected"]?.count ?? 0)
@@ -90,7 +100,7 @@ package enum AskCommand {
       if answers < expected {
         Standard.error("grapevine ask: \(answers) of \(expected) members replied\n")
       }
-      return (nil, answers >= expected ? ExitCode.success : ExitCode.broken)
+      return (nil, answers >= expected && !isAnyTruncated ? ExitCode.success : ExitCode.broken)
     }
   }
 }

@@ -11,7 +11,7 @@ struct DirectArrival {
     record = DirectBuffer.Record(
       kind: header.purpose == .answer ? .answer : .message, isTagged: header.isTagged, sender: StableID(id),
       run: MemberID(run), call: header.call, isForActors: header.purpose == .actor, offset: 0, length: 0)
-    record.isExpired = header.isExpired
+    (record.isExpired, record.isTruncated) = (header.isExpired, header.isTruncated)
     guard header.purpose == .question else { return }
     record.kind = .question
     question = Question(
@@ -40,7 +40,11 @@ extension DirectMessages {
     guard effects.direct.hasRoom(for: payload.count, isAwaited: record.kind == .answer || record.isForActors)
     else { return false }
     guard isWanted(record, now: now, counters: &counters) else { return true }
-    if let question = arrival.question { record.call = calls.open(question, now: now, counters: &counters) }
+    if let question = arrival.question {
+      record.call = calls.open(question, now: now, counters: &counters)
+      record.detectsTruncation = question.detectsTruncation
+    }
+    if record.isTruncated { effects.add(Notice(.answerTruncated, member: record.run)) }
     effects.direct.append(record, payload: payload, body: body)
     counters.directReceived &+= 1
     return true

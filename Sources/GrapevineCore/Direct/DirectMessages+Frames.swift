@@ -58,6 +58,7 @@ extension DirectMessages {
     dueAt = .never
     for slot in 0..<slotsUsed where outgoing[slot].token != 0 && outgoing[slot].nextAt <= now {
       expire(slot, now: now)
+      fallBackIfDue(slot, now: now)
     }
     for slot in 0..<slotsUsed where outgoing[slot].token != 0 {
       let place = Int(outgoing[slot].conversation)
@@ -168,7 +169,7 @@ extension DirectMessages {
       number: message.number, behind: message.number &- oldest, purpose: message.purpose,
       isTagged: message.isTagged, call: message.call,
       lifetime: min(max(1, milliseconds), SayHeader.lifetimeLimit))
-    header.isLong = message.isLong
+    (header.isLong, header.isTruncated) = (message.isLong, message.isTruncated)
     header.write(to: &writer)
     writer.writeVariable(UInt64(message.length))
     writer.write(UnsafeRawBufferPointer(rebasing: payload(slot)[..<Int(message.length)]))

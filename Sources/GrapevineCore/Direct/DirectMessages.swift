@@ -12,6 +12,8 @@ struct Outgoing: BitwiseCopyable {
   var isTagged = false
   /// Whether the payload is an offer.
   var isLong = false
+  /// Whether the payload is only the beginning of an answer.
+  var isTruncated: Bool = false
   /// Whether the application wants its outcome.
   var isReported = false
   /// Whether it was broadcast, too.
@@ -158,9 +160,12 @@ extension DirectMessages {
     var purpose = DirectPurpose.message
     var isTagged = false
     var isLong = false
+    var isTruncated: Bool = false
     var isReported = false
     var call: UInt64 = 0
     var answerBy = Instant.never
+    /// When the beginning of a long answer replaces its unconfirmed offer.
+    var fallbackAt: Instant = .never
     /// The delay before it is first sent.
     var delay: Nanoseconds = 0
   }
@@ -192,7 +197,7 @@ extension DirectMessages {
     message.conversation = UInt32(truncatingIfNeeded: place)
     message.purpose = draft.purpose
     message.isTagged = draft.isTagged
-    message.isLong = draft.isLong
+    (message.isLong, message.isTruncated) = (draft.isLong, draft.isTruncated)
     message.isReported = draft.isReported
     message.call = draft.call
     message.answerBy = draft.answerBy

@@ -106,6 +106,14 @@ extension Node {
   public mutating func answer(
     _ question: UInt64, with payload: UnsafeRawBufferPointer, isTagged: Bool = false, now: Instant
   ) throws(DirectError) -> UInt64 {
+    try answer(question, with: payload, isTagged: isTagged, truncation: AnswerTruncation(), now: now)
+  }
+
+  /// Answers a question with a payload that is, or may become, truncated.
+  package mutating func answer(
+    _ question: UInt64, with payload: UnsafeRawBufferPointer, isTagged: Bool, truncation: AnswerTruncation,
+    now: Instant
+  ) throws(DirectError) -> UInt64 {
     try checkDirect()
     guard let open = direct.calls.question(question, now: now) else { throw .notOpen }
     let asker = try livingMember(StableID(open.asker))
@@ -117,6 +125,11 @@ extension Node {
     draft.call = open.call
     if open.spread > 0 {
       draft.delay = UInt64(direct.generator.below(Int(clamping: open.spread)))
+    }
+    draft.isTruncated = truncation.isTruncated && open.detectsTruncation
+    if truncation.allowsFallback {
+      // The waits between attempts double, so the attempt after a third of the time is still early enough.
+      draft.fallbackAt = now + draft.delay + min(open.until.since(now), direct.patience) / 3
     }
     let token = try direct.say(payload, as: draft, to: asker, now: now)
     direct.calls.close(question)

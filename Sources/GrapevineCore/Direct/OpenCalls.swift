@@ -12,6 +12,9 @@ struct Question: BitwiseCopyable {
   /// The maximum random delay of the answer, so that not all answers arrive at once.
   var spread: Nanoseconds
 
+  /// Whether the asker can be told that an answer is truncated.
+  var detectsTruncation: Bool { call & SayHeader.detectsTruncation != 0 }
+
   init(asker: UInt64, run: UInt64, call: UInt64, until: Instant, spread: Nanoseconds) {
     self.asker = asker
     self.run = run
@@ -96,7 +99,7 @@ struct OpenCalls: ~Copyable {
     lastCall &+= 1
     var hash = SipHash(key: callKey)
     hash.add(lastCall)
-    return max(1, hash.finish() >> 32)
+    return SayHeader.detectsTruncation | hash.finish() >> 32
   }
 
   /// Whether this node can open another question.

@@ -6,7 +6,8 @@
 // which strangers do not know. `id` and `run` are the sender's.
 //
 //   SAY        number(v)  behind(v)  flags(1)  [call(v)]  [lifetime(v)]  length(v)  payload
-//              flags: 0x0f the kind, 0x10 the payload begins with a tag, 0x20 it is an offer (LongDirectMessages.swift)
+//              flags: 0x0f the kind, 0x10 the payload begins with a tag, 0x20 it is an offer (LongDirectMessages.swift),
+//              0x40 it is a truncated answer
 //              kind: 0 a message; 1 a question, with call and lifetime; 2 an answer, with call; 3 a count, with call;
 //              4 the confirmation of a long message, with call; 5 a message between actor systems
 //   HEARD      floor(v)  mask(8)
@@ -79,6 +80,8 @@ struct SayHeader {
   var isTagged: Bool
   /// Whether the payload is an offer.
   var isLong = false
+  /// Whether the payload is only the beginning of an answer.
+  var isTruncated: Bool = false
   /// Whether it came in a letter that its sender has given up. This is not on the wire.
   var isExpired: Bool = false
   /// Which question or receipt it is about; 0 for a message.
@@ -90,6 +93,9 @@ struct SayHeader {
   static let overhead = Frame.memberHeader + 1 + 10 + 1 + 1 + 10 + 5 + 3
   /// The longest timeout for an answer: a day, in milliseconds.
   static let lifetimeLimit: UInt64 = 86_400_000
+  /// The bit of a question's `call` that says that the asker understands `isTruncated`. Releases up to 0.8.0
+  /// drop an answer with that flag. Their own calls have 32 bits, and they repeat any call in their answers.
+  static var detectsTruncation: UInt64 { 1 << 32 }
 
   init(number: UInt64, behind: UInt64, purpose: DirectPurpose, isTagged: Bool, call: UInt64, lifetime: UInt64)
   {
@@ -105,11 +111,12 @@ struct SayHeader {
     number = try cursor.readVariable(in: 1...UInt64.max / 2)
     behind = try cursor.readVariable(in: 0...min(number - 1, UInt64(Conversation.width) - 1))
     let flags = try cursor.read(UInt8.self)
-    guard let purpose = DirectPurpose(rawValue: flags & 0x0f), flags & 0xc0 == 0 else { throw .unknownKind }
+    guard let purpose = DirectPurpose(rawValue: flags & 0x0f), flags & 0x80 == 0 else { throw .unknownKind }
     self.purpose = purpose
     isTagged = flags & 0x10 != 0
     isLong = flags & 0x20 != 0
-    guard !isLong || purpose.isDelivered else { throw .unknownKind }
+    isTruncated = flags & 0x40 != 0
+    guard !isLong || purpose.isDelivered, !isTruncated || purpose == .answer else { throw .unknownKind }
     if purpose.hasCall { call = try cursor.readVariable(in: 1...UInt64.max) }
     if purpose == .question { lifetime = try cursor.readVariable(in: 1...Self.lifetimeLimit) }
   }
@@ -118,7 +125,7 @@ struct SayHeader {
     writer.write(MessageKind.say)
     writer.writeVariable(number)
     writer.writeVariable(behind)
-    writer.write(purpose.rawValue | (isTagged ? 0x10 : 0) | (isLong ? 0x20 : 0))
+    writer.write(purpose.rawValue | (isTagged ? 0x10 : 0) | (isLong ? 0x20 : 0) | (isTruncated ? 0x40 : 0))
     if purpose.hasCall { writer.writeVariable(call) }
     if purpose == .question { writer.writeVariable(lifetime) }
   }

@@ -110,7 +110,7 @@ struct DirectVectorTests {
     "headers that nobody writes are refused",
     arguments: [
       [0, 0, 0], [1, 1, 0], [100, 64, 0], [5, 0, 6], [5, 0, 0x40], [5, 0, 0x23, 1], [5, 0, 0x24, 1],
-      [5, 0, 1, 0, 1], [5, 0, 1, 5, 0],
+      [5, 0, 1, 0, 1], [5, 0, 1, 5, 0], [5, 0, 0x41, 5, 1], [5, 0, 0x82, 5],
     ] as [[UInt8]])
   func refused(bytes: [UInt8]) {
     #expect(throws: DecodeError.self) {

@@ -34,7 +34,7 @@ extension DirectMessages {
       Upload(
         offer: offer, bytes: body(), conversation: place, token: token,
         reportsSuccess: draft.purpose != .actor,
-        deadline: now + draft.delay + patience), now: now)
+        deadline: now + draft.delay + patience, fallbackAt: draft.fallbackAt), now: now)
     return token
   }
 

@@ -15,6 +15,8 @@ struct Upload {
   /// Whether success is reported, too.
   var reportsSuccess = true
   var deadline: Instant
+  /// When the beginning of an answer replaces its unconfirmed offer.
+  var fallbackAt: Instant = .never
   /// The number of pieces that the receiver has reported.
   var held = 0
 }
