@@ -39,6 +39,8 @@ public enum ZeroMQError: Error, Equatable, Sendable, CustomStringConvertible {
       "'\(endpoint)' is no endpoint: write tcp://host:port, ipc://path or inproc://name"
     case .unsupportedTransport(let endpoint):
       "'\(endpoint)' names a transport that is not there: use tcp, ipc or inproc"
+    case .addressInUse(let endpoint) where !endpoint.hasPrefix("tcp://"):
+      "\(endpoint) is in use: stop the program that is bound there, or choose another name"
     case .addressInUse(let endpoint):
       "\(endpoint) is in use: stop the program that is bound there, or bind to tcp://*:* for a free port"
     case .noFreePort(let endpoint):
@@ -59,6 +61,8 @@ public enum ZeroMQError: Error, Equatable, Sendable, CustomStringConvertible {
       "the ZeroMQ context has ended"
     case .tooManySockets:
       "no more sockets: raise the limit of open files, or close some"
+    case .system(let call, EEXIST) where call.hasPrefix("bind"):
+      "\(call) failed: the path exists and is not a socket: remove it, or choose another path"
     case .system(let call, let error):
       "\(call) failed: \(String(cString: zmq_strerror(error))) (error \(error))"
     }

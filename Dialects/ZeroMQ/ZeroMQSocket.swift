@@ -54,11 +54,16 @@ public final class ZeroMQSocket {
 
   /// Binds to an endpoint: those of the library, and those of `ZeroMQPortRange`.
   ///
+  /// Unlike `zmq_bind`, it replaces the file of an `ipc` endpoint only if that file is a stale socket.
+  ///
   /// - Returns: The endpoint with the real port.
   /// - Throws: `ZeroMQError` when the endpoint cannot be bound.
   @discardableResult
   public func bind(_ endpoint: String) throws(ZeroMQError) -> String {
     guard let range = ZeroMQPortRange(endpoint) else {
+      try check(endpoint)
+      let lock: Int32? = try SocketFile(endpoint)?.claim()
+      defer { if let lock { SocketFile.release(lock) } }
       try bindOnce(endpoint)
       return lastEndpoint ?? endpoint
     }
