@@ -59,8 +59,9 @@ actor Session {
       }
       let node = try ZGossipNode(configuration: setup.configuration)
       reachable.withLock { $0 = node }
-      // From the start, so that the node's own tuples are told of.
-      let deliveries = options.isQuiet ? nil : node.deliveries
+      // Made even with --quiet: the node retains its changes until there is a first reader.
+      var deliveries: ZGossipDeliveries? = node.deliveries
+      if options.isQuiet { deliveries = nil }
       try await connect(node, setup)
       for tuple in options.tuples {
         try await node.publish(

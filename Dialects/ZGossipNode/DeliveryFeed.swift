@@ -2,6 +2,9 @@
 //
 // Readers share the batches. Each has a queue of bounded bytes: when one is full the node waits, but not for ever;
 // then the oldest batches of that reader make room, and it is told how much it lost.
+//
+// The queue of the first reader exists from the start, like the pipe of CZMQ's actor. That reader takes the
+// queue over, so no change is missed or repeated. Until then the node never waits for this queue.
 
 import GrapevineTransport
 import Synchronization
@@ -9,6 +12,8 @@ import Synchronization
 /// The readers: the node's thread tells, any thread subscribes.
 final class DeliveryFeed: Sendable {
   private let readers = ReaderRegistry<DeliveryQueue>()
+  /// The subscription of the first reader; nil once that reader has come.
+  private let first: Mutex<Subscription<DeliveryQueue>?> = Mutex(nil)
   private let limit: Int
   /// Told, on a reader's thread, when a full queue has room again.
   private let onRoom: @Sendable () -> Void
@@ -16,9 +21,10 @@ final class DeliveryFeed: Sendable {
   init(limit: Int, onRoom: @escaping @Sendable () -> Void) {
     self.limit = limit
     self.onRoom = onRoom
+    first.withLock { $0 = register(hasReader: false) }
   }
 
-  /// Whether anybody reads.
+  /// Whether anybody reads, or the first reader is still to come.
   var isRead: Bool { !readers.isEmpty }
 
   /// Whether a reader has not read as much as may wait for it.
@@ -31,9 +37,20 @@ final class DeliveryFeed: Sendable {
     for queue in readers.all { queue.put(batch, mayDrop: mayDrop) }
   }
 
-  /// A new reader's subscription; one that ends at once when the feed has ended.
+  /// A new reader's subscription. The first begins at the start of the node, and later ones begin now.
   func subscribe() -> Subscription<DeliveryQueue> {
+    guard let subscription = first.withLock({ $0.take() }) else { return subscribeFromNow() }
+    subscription.queue.attachReader()
+    return subscription
+  }
+
+  /// A subscription that begins now, and leaves the earlier changes to the first caller of `subscribe`.
+  func subscribeFromNow() -> Subscription<DeliveryQueue> { register(hasReader: true) }
+
+  /// Adds a queue, which ends at once when the feed has ended.
+  private func register(hasReader: Bool) -> Subscription<DeliveryQueue> {
     let queue = DeliveryQueue(limit: limit, onRoom: onRoom)
+    if hasReader { queue.attachReader() }
     let id = readers.add(queue)
     if id == nil { queue.finish() }
     return Subscription(queue) { [readers, onRoom] in
@@ -55,6 +72,7 @@ final class DeliveryQueue: Sendable {
     var lost: UInt64 = 0
     var waiters = Waiters<ZGossipBatch?>()
     var isFinished = false
+    var hasReader: Bool = false
 
     /// Takes the oldest batch, with the number of changes lost before it; also tells whether the queue is no longer
     /// full.
@@ -81,16 +99,21 @@ final class DeliveryQueue: Sendable {
     self.onRoom = onRoom
   }
 
-  var isFull: Bool { state.withLock { $0.bytes >= limit } }
+  /// Whether the node should wait for the reader.
+  var isFull: Bool { state.withLock { $0.hasReader && $0.bytes >= limit } }
 
-  /// Appends a batch; the oldest make room when they may and there is twice the limit.
+  /// Notes that the queue has a reader, for which the node waits from now on.
+  func attachReader() { state.withLock { $0.hasReader = true } }
+
+  /// Appends a batch. Beyond twice the limit, the oldest batches are dropped if `mayDrop` is set or there is
+  /// no reader.
   func put(_ batch: ZGossipBatch, mayDrop: Bool) {
     let waiter = state.withLock { state -> UnsafeContinuation<ZGossipBatch?, Never>? in
       guard !state.isFinished else { return nil }
       if let waiter = state.waiters.takeFirst() { return waiter }
       state.batches.append(batch)
       state.bytes += batch.size
-      while mayDrop, state.bytes > 2 * limit, state.batches.count > 1,
+      while mayDrop || !state.hasReader, state.bytes > 2 * limit, state.batches.count > 1,
         let oldest = state.popFirst()
       {
         state.lost += oldest.lost + UInt64(oldest.count)
@@ -148,7 +171,7 @@ final class DeliveryQueue: Sendable {
   }
 }
 
-/// Changes of tuples from the moment it was made, in batches; each sequence is a reader of its own.
+/// Changes of tuples, in batches. Each sequence is a reader of its own: see `ZGossipNode.deliveries`.
 public struct ZGossipDeliveries: AsyncSequence, Sendable {
   /// Its element.
   public typealias Element = ZGossipBatch

@@ -65,7 +65,7 @@ public actor TupleBridge {
   /// Carries tuples until one of the nodes has ended or the task is cancelled.
   public func run() async {
     // Before anything is looked at, so that nothing is missed.
-    let deliveries = zgossip.deliveries
+    let deliveries = zgossip.laterDeliveries
     await withTaskGroup(of: Void.self) { group in
       group.addTask { await self.carryToZGossip() }
       group.addTask { await self.carryToGrapevine(deliveries) }

@@ -70,8 +70,9 @@ public final class ZGossipBatch: RandomAccessCollection, Sendable {
     lost == 0 ? self : ZGossipBatch(self, lost: self.lost + lost)
   }
 
-  /// Memory that it takes, in bytes.
-  var size: Int { bytes.count + entries.count * MemoryLayout<Entry>.stride }
+  /// Memory that it takes, in bytes. The headers of the object and its two arrays outweigh a single small
+  /// change.
+  var size: Int { 128 + bytes.count + entries.count * MemoryLayout<Entry>.stride }
 
   /// The position of the first change: 0.
   public var startIndex: Int { 0 }

@@ -81,6 +81,7 @@ public actor ZGossipNode {
   /// - Parameters:
   ///   - endpoint: `tcp://host:port`, `ipc://path` or `inproc://name`; `tcp://*:*` and the other forms of
   ///     `ZeroMQPortRange` take a free port. `tcp://[::]:port` is of IPv6; a name and `*` are of IPv4.
+  ///     `ipc://path` replaces a stale socket, but neither a socket that is in use nor any other file.
   ///   - security: The security that clients need.
   /// - Returns: The endpoint with the real port.
   /// - Throws: `ZeroMQError` or `ZGossipNodeError`.
@@ -256,13 +257,24 @@ public actor ZGossipNode {
   /// All tuples with keys that begin with `prefix`, in order of their keys.
   public func snapshot(prefix: [UInt8] = []) -> [Tuple] { driver.engine.tuples(prefix: prefix) }
 
-  /// zgossip's DELIVER: changes of tuples from now on, including the node's own, in batches.
+  /// zgossip's DELIVER: changes of tuples, including the node's own, in batches.
   ///
-  /// Each sequence is a reader of its own, from the moment it is made. A reader that has left
-  /// `ZGossipNodeConfiguration.deliveryBytes` unread makes the node wait, for `readerPatience` at most; after that it
-  /// loses the oldest batches beyond twice as much, and the next says how many changes that were (`ZGossipBatch.lost`).
-  /// The sequence ends with the node.
+  /// Each access to this property makes a separate reader. The first reader receives the changes since the
+  /// node started, as from the pipe of CZMQ's actor. A later reader receives the changes after it was made.
+  ///
+  /// Until the first reader comes, the node retains up to twice `ZGossipNodeConfiguration.deliveryBytes` for
+  /// it, and counts older changes in `ZGossipBatch.lost`. A program that never reads can save that memory
+  /// with `_ = node.deliveries`.
+  ///
+  /// A reader that has left `deliveryBytes` unread makes the node wait, for `readerPatience` at most; after
+  /// that it loses the oldest batches beyond twice as much, and the next says how many changes that were
+  /// (`ZGossipBatch.lost`). The sequence ends with the node.
   public nonisolated var deliveries: ZGossipDeliveries { ZGossipDeliveries(subscription: feed.subscribe()) }
+
+  /// The changes from now on, for a bridge, which must not use up the first reader of the application.
+  nonisolated var laterDeliveries: ZGossipDeliveries {
+    ZGossipDeliveries(subscription: feed.subscribeFromNow())
+  }
 
   /// The node's counters.
   public var counters: ZGossipNodeCounters { driver.currentCounters }

@@ -57,7 +57,7 @@ public struct ZGossipNodeConfiguration: Sendable {
 
   /// Bytes of changes that wait for a reader of `deliveries` until the node waits for it; twice as many are kept.
   ///
-  /// Default: 16 MiB, or 100,000 changes of the usual size.
+  /// Default: 16 MiB, or about 100,000 changes of the usual size.
   public var deliveryBytes = 16 << 20
 
   /// How long the node waits for readers of `deliveries` that have not read so much before it goes on without them.

@@ -62,6 +62,41 @@ struct NodeTests {
     #expect(ended == 0)
   }
 
+  @Test("the first reader also receives the changes before it began, and a later reader does not")
+  func firstReader() async throws {
+    let (server, node) = (try makeNode(), try makeNode())
+    try await server.publish("theirs", "1")
+    try await node.connect(try await server.bind(endpoint("inproc")))
+    #expect(await has(node, "theirs", "1"))
+    try await node.publish("own", "2")
+    // A bridge reads this sequence, and must not become the first reader.
+    _ = node.laterDeliveries
+    var first = node.deliveries.makeAsyncIterator()
+    var keys: [String] = []
+    while keys.last != "own", let batch = await first.next() { keys += batch.map(\.keyText) }
+    #expect(keys == ["theirs", "own"])
+    let second = node.deliveries
+    try await node.publish("later", "3")
+    await node.close()
+    #expect(await first.next()?.map(\.keyText) == ["later"])
+    #expect(await second.reduce(into: []) { $0 += $1.map(\.keyText) } == ["later"])
+  }
+
+  @Test("a node never waits for a first reader that has not begun, and counts the changes that it drops")
+  func lateFirstReader() async throws {
+    let node = try makeNode {
+      $0.deliveryBytes = 2_000
+      $0.readerPatience = .seconds(3_600)
+    }
+    for number in 0..<1_000 { try await node.publish("key \(number)", "value") }
+    await node.close()
+    let batches = await node.deliveries.reduce(into: [ZGossipBatch]()) { $0.append($1) }
+    let keys = batches.flatMap { $0.map(\.keyText) }
+    let lost = Int(try #require(batches.first).lost)
+    #expect(lost > 900)
+    #expect(keys == (lost..<1_000).map { "key \($0)" })
+  }
+
   @Test("a cancelled reader leaves what it has not read to the next one")
   func cancelledReader() async throws {
     let node = try makeNode()
