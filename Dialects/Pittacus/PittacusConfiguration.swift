@@ -33,12 +33,14 @@ public struct PittacusConfiguration: Sendable {
   /// Default: 1 s (GOSSIP_TICK_INTERVAL of the original, 2017).
   public var tickInterval = Duration.seconds(1)
 
-  /// Datagrams that wait to be sent or acknowledged; rounded up to a power of two, 16 to 65,536. When it is full of
-  /// unsent ones, `broadcast` throws `wouldBlock`; else the oldest is no longer repeated.
+  /// Datagrams that wait to be sent or acknowledged; rounded up to a power of two, 16 to 65,536, and more
+  /// than `fanout`. When it is full of unsent ones, `broadcast` throws `wouldBlock`; else the oldest is no
+  /// longer repeated.
   ///
   /// Default: 4,096. The original's 100 (MAX_OUTPUT_MESSAGES) lose messages in a burst of 40.
   public var outputSlots = 4_096
-  /// Messages of all originators that are kept for members that missed them, 1 to 2^20.
+  /// Messages of all originators that are kept for members that missed them, 1 to 2^20. Unsent messages wait
+  /// in this log too: `broadcast` throws `wouldBlock` rather than evict one.
   ///
   /// Default: 4,096. The original keeps the last of each of 25 originators (DATA_LOG_SIZE).
   public var logMessages = 4_096
@@ -132,7 +134,7 @@ public struct PittacusConfiguration: Sendable {
     result.attempts = min(max(attempts, 1), 100)
     result.retryInterval = max(retryInterval, .milliseconds(1))
     result.tickInterval = max(tickInterval, .milliseconds(1))
-    result.outputSlots = Self.powerOfTwo(min(max(outputSlots, 16), 65_536))
+    result.outputSlots = Self.powerOfTwo(min(max(outputSlots, 16, result.fanout + 1), 65_536))
     result.logMessages = min(max(logMessages, 1), 1 << 20)
     result.logBytes = min(max(logBytes, result.receiveLimit), 1 << 31)
     result.originators = min(max(originators, PittacusWire.statusLimit), 32_768)

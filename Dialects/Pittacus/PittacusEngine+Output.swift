@@ -41,9 +41,11 @@ extension PittacusEngine {
       if write(entry, now: now, into: &effects) {
         queue.sent(repeatAt: needsAnswer(entry) ? now + times.retry : .never)
       } else {
+        if entry.kind == Output.data.rawValue { counters.droppedExcess += 1 }
         queue.dropUnsent()
       }
     }
+    if !queue.hasUnsent { oldestUnsent = nil }
     if lifecycle == .leaving, !queue.hasUnsent { lifecycle = .disconnected }
   }
 

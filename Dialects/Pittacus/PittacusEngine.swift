@@ -27,6 +27,9 @@ public struct PittacusEngine: ~Copyable, DialectEngine {
   var originators: OriginatorTable
   var log: MessageLog
   var queue: OutputQueue
+  /// The oldest message that was spread since the queue last had no unsent datagram. Its datagrams need it in
+  /// the log.
+  var oldestUnsent: UInt64?
   var limits: SourceLimits
   var announcements: AnnouncementLimit
   /// Whether a member is to be told of that the limit did not let through yet.
@@ -167,6 +170,15 @@ public struct PittacusEngine: ~Copyable, DialectEngine {
   /// When `advance` must be called next: at once while something waits to be sent.
   public var nextDeadline: Instant { queue.hasUnsent ? Instant() : nextTimer }
 
+  /// Whether the queued datagrams must be sent before the engine takes one more message of `length` bytes.
+  ///
+  /// Queued datagrams refer to payloads in the log, so either the queue or the log may be full.
+  package func mustFlush(before length: Int) -> Bool {
+    if queue.room <= max(configuration.fanout, directCount) { return true }
+    guard let oldestUnsent else { return false }
+    return log.wouldEvict(oldestUnsent, length: length)
+  }
+
   /// When the next timer ends, apart from output that waits to be sent.
   public var nextTimer: Instant { min(min(queue.nextRepeat, nextStatus), min(nextHello, nextCheck)) }
 
@@ -208,7 +220,7 @@ public struct PittacusEngine: ~Copyable, DialectEngine {
     guard ownNumber < Self.numberLimit else {
       throw .payloadUnfit("all numbers of this peer are used: restart it")
     }
-    guard queue.room >= max(configuration.fanout, directCount) else { throw .wouldBlock }
+    guard !mustFlush(before: payload.count) else { throw .wouldBlock }
     if counters.broadcasts == 0 { chooseName(now: now) }
     ownNumber += 1
     let version = PittacusVersion(number: ownNumber, id: messageID)
@@ -275,6 +287,7 @@ public struct PittacusEngine: ~Copyable, DialectEngine {
   ) {
     let count = roster.count
     guard count > 0 else { return }
+    oldestUnsent = oldestUnsent ?? reference
     // With few members a draw would mostly hit those that were drawn already.
     let isSmall = count <= configuration.fanout * 2
     let start = generator.below(count)

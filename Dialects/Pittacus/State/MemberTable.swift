@@ -43,8 +43,8 @@ struct MemberTable: ~Copyable {
   init(capacity: Int, key: SecretKey) {
     records = FixedTable(count: capacity)
     order = FixedTable(count: capacity)
-    free = FixedTable(count: capacity)
-    index = PlaceIndex(capacity: capacity)
+    free = FixedTable(rarelyWritten: capacity)
+    index = PlaceIndex(growingTo: capacity)
     self.key = key
   }
 
@@ -93,7 +93,7 @@ struct MemberTable: ~Copyable {
     }
     records[place] = MemberRecord(
       member: member, knownSince: now, spokeAt: now, awaitingSince: .never, greetedAt: Instant())
-    index.enter(place, hash(member.endpoint))
+    index.enter(place, count: count) { hash(records[$0].member.endpoint) }
     order[count] = UInt16(truncatingIfNeeded: place)
     count += 1
     return place

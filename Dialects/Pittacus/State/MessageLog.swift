@@ -68,12 +68,8 @@ struct MessageLog: ~Copyable {
   {
     let capacity = UInt64(bytes.count)
     let length = UInt64(payload.count)
-    var position = written
-    // A payload does not wrap: room that is left at the end is skipped.
-    if position % capacity + length > capacity { position += capacity - position % capacity }
-    while count == entries.count || (count > 0 && position + length - entry(first).position > capacity) {
-      removeFirst()
-    }
+    let position: UInt64 = nextPosition(length: length)
+    while count > 0, wouldEvict(first, length: payload.count) { removeFirst() }
     if let source = payload.baseAddress, payload.count > 0 {
       UnsafeMutableRawPointer(bytes.pointer(at: Int(position % capacity)))
         .copyMemory(from: source, byteCount: payload.count)
@@ -87,6 +83,19 @@ struct MessageLog: ~Copyable {
     next &+= 1
     written = position + length
     return reference
+  }
+
+  /// Whether the message of a reference would be gone after a payload of `length` bytes is appended.
+  func wouldEvict(_ reference: UInt64, length: Int) -> Bool {
+    guard reference >= first, next &- reference < UInt64(entries.count) else { return true }
+    let end: UInt64 = nextPosition(length: UInt64(length)) + UInt64(length)
+    return end - entry(reference).position > UInt64(bytes.count)
+  }
+
+  /// Where the next payload begins. A payload does not wrap: room that is left at the end is skipped.
+  private func nextPosition(length: UInt64) -> UInt64 {
+    let rest: UInt64 = UInt64(bytes.count) - written % UInt64(bytes.count)
+    return length > rest ? written + rest : written
   }
 
   /// The message of a reference; nil when it made room for another.

@@ -61,7 +61,7 @@ struct OriginatorTable: ~Copyable {
   init(capacity: Int, window: Int, key: SecretKey) {
     records = FixedTable(count: capacity)
     bits = FixedTable(count: capacity * (window / 64))
-    index = PlaceIndex(capacity: capacity)
+    index = PlaceIndex(growingTo: capacity)
     self.window = window
     self.key = key
   }
@@ -107,7 +107,7 @@ struct OriginatorTable: ~Copyable {
       id: id, highest: number, complete: number, loggedFrom: 0, named: 0, activeAt: now,
       missingSince: .never, askedAt: Instant(), asks: 0, newer: 0, older: 0)
     bits.clear(place * words..<(place + 1) * words)
-    index.enter(place, hash(id))
+    index.enter(place, count: count - 1) { hash(records[$0].id) }
     link(place)
     return place
   }
