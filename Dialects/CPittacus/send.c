@@ -60,16 +60,16 @@ static void cut(struct msghdr *message, segment_t *control, uint16_t size) {
   memcpy(CMSG_DATA(entry), &size, sizeof size);
 }
 
-// One call for up to `ps_batch` datagrams, in trains behind the first `singles`. The number that left, or -1 with errno
+// One call for 1 to `ps_batch` datagrams, in trains behind the first `singles`. The number that left, or -1 with errno
 // and the number of datagrams that the first message had in `refused`.
 static int call(int socket, const ps_datagram *datagrams, int count, int singles, int *refused) {
-  struct mmsghdr messages[ps_batch];
-  struct iovec parts[ps_batch];
+  struct mmsghdr messages[count];
+  struct iovec parts[count];
   union {
     struct sockaddr_in v4;
     struct sockaddr_in6 v6;
-  } addresses[ps_batch];
-  segment_t controls[ps_batch];
+  } addresses[count];
+  segment_t controls[count];
   int filled = 0, next = 0;
   while (next < count) {
     int length = next < singles ? 1 : train(datagrams + next, count - next);

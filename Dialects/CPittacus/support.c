@@ -2,8 +2,6 @@
 
 #include "pittacus_support.h"
 
-#include "pittacus/config.h"
-
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
@@ -183,7 +181,3 @@ uint64_t ps_entropy(void) {
   }
   return value;
 }
-
-_Static_assert(MESSAGE_MAX_SIZE >= 64 && MESSAGE_MAX_SIZE <= 65507, "MESSAGE_MAX_SIZE must be from 64 to 65507");
-
-size_t ps_message_max_size(void) { return MESSAGE_MAX_SIZE; }

@@ -15,12 +15,17 @@ private struct Gossip: ~Copyable {
   /// Datagrams of `effects` that were sent already, and all of them as the system is handed them.
   var sent = 0
   let outgoing: UnsafeMutablePointer<ps_datagram>
+  /// Messages that the caller has queued since its last `process_send`.
+  var queued: Int32 = 0
+  /// Datagrams that left since then to make room. The next `process_send` reports them.
+  var leftEarly: Int32 = 0
   /// Whether the system takes trains of datagrams, as far as earlier calls have shown.
   var takesTrains: Int32 = 1
   let socket: Int32
   let receiver: data_receiver_t?
   let context: UnsafeMutableRawPointer?
-  let buffer: UnsafeMutableRawBufferPointer
+  /// Only the pages that datagrams are received into become resident.
+  let storage = FixedTable<UInt8>(count: Gossip.bufferSize)
   /// The datagrams in `buffer` that are still to be taken.
   var arrived = Arrived()
   /// Is set when the caller destroys the handle in a callback.
@@ -28,8 +33,13 @@ private struct Gossip: ~Copyable {
 
   /// The most that the system hands over at once.
   static let bufferSize = 1 << 16
-  /// Datagrams that are made and sent at once.
-  static let batch = Int(ps_batch)
+  /// Datagrams that are made and sent at once. A build with a small queue saves memory here too.
+  static var batch: Int { Int(min(max(MAX_OUTPUT_MESSAGES / 8, 8), Int32(ps_batch))) }
+
+  /// The receive buffer.
+  var buffer: UnsafeMutableRawBufferPointer {
+    UnsafeMutableRawBufferPointer(start: storage.pointer(at: 0), count: storage.count)
+  }
 
   /// Hands the waiting datagrams to the system; false when it has no room for all of them.
   ///
@@ -56,10 +66,35 @@ private struct Gossip: ~Copyable {
     return effects.datagrams.count > 0
   }
 
+  /// Sends all waiting datagrams, as far as the system has room.
+  ///
+  /// - Returns: The number of datagrams that left, and whether the system refused all of them for good.
+  mutating func flush(now: Instant) -> (left: Int32, isRefused: Bool) {
+    var left: Int32 = 0
+    var done: Int = 0
+    repeat {
+      let before: Int = sent
+      let hasRoom: Bool = send(&left)
+      done += sent - before
+      // The remaining datagrams stay where they are.
+      if !hasRoom { return (left, false) }
+    } while fill(now: now)
+    // An address that the system refuses holds up nobody else.
+    return (left, left == 0 && done > 0)
+  }
+
+  /// Sends the waiting datagrams if a message of `length` bytes would not fit beside them.
+  ///
+  /// The original's queue has its own copy of each message, so programs expect that a burst is not limited by
+  /// DATA_LOG_SIZE or by the number of recipients.
+  mutating func makeRoom(for length: Int, now: Instant) {
+    guard engine.mustFlush(before: length) else { return }
+    leftEarly = Int32(clamping: Int64(leftEarly) + Int64(flush(now: now).left))
+  }
+
   deinit {
     pt_close(socket)
     outgoing.deallocate()
-    buffer.deallocate()
   }
 }
 
@@ -98,8 +133,23 @@ private func endpoint(_ address: ps_endpoint) -> Endpoint {
   Endpoint(high: address.high, low: address.low, scope: address.scope, port: address.port)
 }
 
-/// The longest time between two ticks, in milliseconds.
-private let tickLimit: UInt64 = 1_000
+/// The engine's configuration for the values of config.h, which Scripts/pittacus-library has checked.
+private func builtConfiguration() -> PittacusConfiguration {
+  var configuration = PittacusConfiguration()
+  configuration.datagramLimit = Int(MESSAGE_MAX_SIZE)
+  configuration.fanout = Int(MESSAGE_RUMOR_FACTOR)
+  configuration.attempts = Int(MESSAGE_RETRY_ATTEMPTS)
+  configuration.retryInterval = .milliseconds(MESSAGE_RETRY_INTERVAL)
+  // The original repeats HELLO like every other message.
+  configuration.helloRetry = min(configuration.helloRetry, configuration.retryInterval)
+  configuration.tickInterval = .milliseconds(GOSSIP_TICK_INTERVAL)
+  configuration.outputSlots = Int(MAX_OUTPUT_MESSAGES)
+  configuration.logMessages = Int(DATA_LOG_SIZE)
+  configuration.logBytes = Int(DATA_LOG_BYTES)
+  // Only messages within the window can be repaired.
+  configuration.window = max(configuration.window, configuration.logMessages)
+  return configuration
+}
 
 /// See gossip.h.
 @c(pittacus_gossip_create)
@@ -113,10 +163,8 @@ public func gossipCreate(
   let handle = UnsafeMutablePointer<Gossip>.allocate(capacity: 1)
   do throws(DialectError) {
     let (date, address) = (ps_date(), endpoint(bound))
-    var configuration = PittacusConfiguration()
-    configuration.datagramLimit = ps_message_max_size()
     let engine = try PittacusEngine(
-      configuration: configuration, address: address, uid: UInt32(truncatingIfNeeded: date / 1_000),
+      configuration: builtConfiguration(), address: address, uid: UInt32(truncatingIfNeeded: date / 1_000),
       milliseconds: UInt32(truncatingIfNeeded: date % 1_000), seed: ps_entropy(),
       isEverywhere: address.ipv4 == 0 || address.high | address.low == 0)
     let limit = engine.datagramLimit
@@ -125,9 +173,8 @@ public func gossipCreate(
         engine: engine,
         effects: DialectEffects(
           datagrams: Gossip.batch, datagramLimit: limit,
-          deliveries: DialectDeliveries(messages: 4, bytes: 4 * limit)),
-        outgoing: .allocate(capacity: Gossip.batch), socket: socket, receiver: receiver, context: context,
-        buffer: .allocate(byteCount: Gossip.bufferSize, alignment: 16)))
+          deliveries: DialectDeliveries(messages: 1, bytes: limit)),
+        outgoing: .allocate(capacity: Gossip.batch), socket: socket, receiver: receiver, context: context))
     return OpaquePointer(handle)
   } catch {
     handle.deallocate()
@@ -207,6 +254,7 @@ private func hasInput(_ gossip: UnsafeMutablePointer<Gossip>) -> Bool {
 /// Hands the next datagram to the engine, and returns what the original says of such a one.
 private func takeDatagram(_ gossip: UnsafeMutablePointer<Gossip>, now: Instant) -> Int32 {
   let datagram = UnsafeRawBufferPointer(rebasing: gossip.pointee.buffer[gossip.pointee.arrived.take()])
+  gossip.pointee.makeRoom(for: datagram.count, now: now)
   let before = gossip.pointee.engine.counters
   gossip.pointee.engine.receive(
     datagram, from: endpoint(gossip.pointee.arrived.source), now: now, into: &gossip.pointee.effects)
@@ -269,18 +317,10 @@ public func gossipProcessSend(_ handle: OpaquePointer?) -> Int32 {
   guard let gossip = gossip(handle), gossip.pointee.engine.lifecycle != .initialized else {
     return PITTACUS_ERR_BAD_STATE.rawValue
   }
-  let time = now()
-  var left: Int32 = 0
-  var done = 0
-  repeat {
-    let before = gossip.pointee.sent
-    let hasRoom = gossip.pointee.send(&left)
-    done += gossip.pointee.sent - before
-    // The remaining datagrams stay where they are.
-    if !hasRoom { return left }
-  } while gossip.pointee.fill(now: time)
-  // An address that the system refuses holds up nobody else.
-  return left == 0 && done > 0 ? PITTACUS_ERR_WRITE_FAILED.rawValue : left
+  let (left, isRefused): (Int32, Bool) = gossip.pointee.flush(now: now())
+  let total = Int32(clamping: Int64(gossip.pointee.leftEarly) + Int64(left))
+  (gossip.pointee.queued, gossip.pointee.leftEarly) = (0, 0)
+  return total == 0 && isRefused ? PITTACUS_ERR_WRITE_FAILED.rawValue : total
 }
 
 /// See gossip.h.
@@ -290,9 +330,15 @@ public func gossipSendData(_ handle: OpaquePointer?, _ data: UnsafePointer<UInt8
     return PITTACUS_ERR_BAD_STATE.rawValue
   }
   guard data != nil || size == 0 else { return PITTACUS_ERR_INIT_FAILED.rawValue }
+  guard Int(size) <= gossip.pointee.engine.payloadLimit, gossip.pointee.queued < MAX_OUTPUT_MESSAGES else {
+    return PITTACUS_ERR_BUFFER_NOT_ENOUGH.rawValue
+  }
+  let time: Instant = now()
+  gossip.pointee.makeRoom(for: Int(size), now: time)
   do throws(DialectError) {
-    let payload = UnsafeRawBufferPointer(start: data, count: Int(size))
-    try gossip.pointee.engine.broadcast(payload, now: now())
+    try gossip.pointee.engine.broadcast(UnsafeRawBufferPointer(start: data, count: Int(size)), now: time)
+    // A node without members queues nothing.
+    if gossip.pointee.engine.memberCount > 0 { gossip.pointee.queued += 1 }
     return PITTACUS_ERR_NONE.rawValue
   } catch {
     return PITTACUS_ERR_BUFFER_NOT_ENOUGH.rawValue
@@ -306,7 +352,7 @@ public func gossipTick(_ handle: OpaquePointer?) -> Int32 {
   let time = now()
   gossip.pointee.engine.tick(now: time)
   let pause = gossip.pointee.engine.nextTimer.since(time) / 1_000_000
-  return Int32(truncatingIfNeeded: min(max(pause &+ (pause < tickLimit ? 1 : 0), 1), tickLimit))
+  return min(Int32(clamping: pause + 1), GOSSIP_TICK_INTERVAL)
 }
 
 /// See gossip.h.

@@ -48,9 +48,6 @@ enum { ps_batch = 64 };
 /// the system takes a train of datagrams.
 int ps_send(int socket, const ps_datagram *datagrams, int count, int *whole, int *left);
 
-/// The MESSAGE_MAX_SIZE that the library was built with.
-size_t ps_message_max_size(void);
-
 /// Nanoseconds on a clock that never goes back.
 uint64_t ps_now(void);
 

@@ -68,12 +68,14 @@ int pittacus_gossip_process_receive(pittacus_gossip_t *self);
 int pittacus_gossip_process_send(pittacus_gossip_t *self);
 
 /// Takes a message of up to MESSAGE_MAX_SIZE - 26 bytes. 0; PITTACUS_ERR_BAD_STATE when not connected;
-/// PITTACUS_ERR_BUFFER_NOT_ENOUGH for a longer one, and when as much waits to be sent as there is room for: call
-/// pittacus_gossip_process_send() and try again; PITTACUS_ERR_INIT_FAILED for null with a size. Then nothing changed.
+/// PITTACUS_ERR_BUFFER_NOT_ENOUGH for a longer one, and when the queue is full (MAX_OUTPUT_MESSAGES): call
+/// pittacus_gossip_process_send() and try again; PITTACUS_ERR_INIT_FAILED for null with a size. After an
+/// error, the message is not sent. To make room in its tables, the node may send earlier messages during this
+/// call.
 int pittacus_gossip_send_data(pittacus_gossip_t *self, const uint8_t *data, uint32_t data_size);
 
-/// Queues the datagrams that are due. Returns the milliseconds, 1 to 1000, after which to call it again, or
-/// PITTACUS_ERR_BAD_STATE for null.
+/// Queues the datagrams that are due. Returns the milliseconds, 1 to GOSSIP_TICK_INTERVAL, after which to
+/// call it again, or PITTACUS_ERR_BAD_STATE for null.
 int pittacus_gossip_tick(pittacus_gossip_t *self);
 
 /// The state of a node.
