@@ -35,6 +35,11 @@ struct Page {
   struct Sample {
     var firstLine: Int
     var code: [Substring] = []
+
+    /// Whether it is a complete program, which `ProgramTests` builds and runs.
+    var isProgram: Bool { code.first == "// main.swift" }
+    /// Whether it is a user's test, whose declarations cannot be inside a function.
+    var isTest: Bool { code.contains("import Testing") }
   }
 
   /// The blocks that are marked as Swift.
@@ -52,12 +57,20 @@ struct Page {
     return samples
   }
 
+  /// The text of the next block after a sample, which shows what a program prints.
+  func output(of sample: Sample) -> String {
+    text.split(separator: "\n", omittingEmptySubsequences: false).dropFirst(
+      sample.firstLine + sample.code.count
+    )
+    .drop { !$0.hasPrefix("```") }.dropFirst().prefix { $0 != "```" }.map { $0 + "\n" }.joined()
+  }
+
   /// The samples as a source file; its errors name the page and its lines. Nil when the page has no samples.
   ///
   /// A page is one program: each sample sees what the ones above it declare, and may declare it anew. `Grapevine` is
-  /// imported, and `node` is a `GossipNode`.
+  /// imported, and `node` is a `GossipNode`. Complete programs and tests are left out.
   func program(named function: String, importing module: String = "Grapevine") -> String? {
-    let samples = samples
+    let samples = samples.filter { !$0.isProgram && !$0.isTest }
     guard !samples.isEmpty else { return nil }
     var imports = ["#sourceLocation(file: \"\(path)\", line: 1)", "import " + module]
     var body = ["func \(function)(node: GossipNode) async throws {"]

@@ -40,5 +40,13 @@ import Testing
       #expect(errors.count == 1)
       #expect(errors.first?.hasPrefix("Docs/bad.md:15:") == true, "\(errors)")
     }
+
+    @Test("tests and complete programs are left out of a page's program")
+    func leftOut() throws {
+      let blocks = ["import Testing\n@Test func first() {}", "// main.swift\nprint(second)", "print(third)"]
+      let page = Page(path: "Docs/page.md", text: blocks.map { "```swift\n\($0)\n```\n" }.joined())
+      let program = try #require(page.program(named: "page"))
+      #expect(["first", "second", "third"].filter { program.contains($0) } == ["third"])
+    }
   }
 #endif
