@@ -14,6 +14,7 @@ extension PittacusEngine {
   private static var echoLimit: UInt8 { 128 }
 
   /// The number of members that may get such a copy.
+  @inline(__always)
   var directCount: Int {
     roster.count <= min(Self.directLimit, configuration.outputSlots / 4) ? roster.count : 0
   }

@@ -173,6 +173,7 @@ public struct PittacusEngine: ~Copyable, DialectEngine {
   /// Whether the queued datagrams must be sent before the engine takes one more message of `length` bytes.
   ///
   /// Queued datagrams refer to payloads in the log, so either the queue or the log may be full.
+  @inline(__always)  // With -Osize, a call copies the whole engine.
   package func mustFlush(before length: Int) -> Bool {
     if queue.room <= max(configuration.fanout, directCount) { return true }
     guard let oldestUnsent else { return false }
