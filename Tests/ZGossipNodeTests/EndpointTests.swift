@@ -1,6 +1,7 @@
 import DialectTestSupport
 import GrapevineCore
 import GrapevinePlatform
+import TestSupport
 import Testing
 import ZeroMQ
 import ZGossip

@@ -1,5 +1,6 @@
 // Messages that are not of zgossip: they are counted, end no node, and do not disturb others.
 
+import TestSupport
 import Testing
 import ZGossipNode
 

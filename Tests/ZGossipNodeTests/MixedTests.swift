@@ -2,6 +2,7 @@
 
 import Foundation
 import GrapevineTransport
+import TestSupport
 import Testing
 import ZGossipNode
 

@@ -1,6 +1,7 @@
 // Failures between real nodes that do not occur between them and ours.
 
 import GrapevineTransport
+import TestSupport
 import Testing
 import ZGossipNode
 

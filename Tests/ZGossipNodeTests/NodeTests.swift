@@ -1,6 +1,7 @@
 import DialectTestSupport
 import GrapevineCore
 import GrapevineTransport
+import TestSupport
 import Testing
 import ZGossip
 import ZeroMQ

@@ -1,5 +1,6 @@
 import GrapevineCore
 import GrapevineTransport
+import TestSupport
 import Testing
 import ZGossip
 import ZeroMQ

@@ -1,5 +1,6 @@
 import DialectTestSupport
 import GrapevineCore
+import TestSupport
 import Testing
 import ZGossip
 import ZeroMQ

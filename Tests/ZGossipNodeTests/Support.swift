@@ -1,4 +1,5 @@
 import GrapevineCore
+import TestSupport
 import Testing
 import ZGossip
 import ZeroMQ
@@ -11,17 +12,6 @@ func makeNode(_ change: (inout ZGossipNodeConfiguration) -> Void = { _ in }) thr
   configuration.reconnect = .milliseconds(10)
   change(&configuration)
   return try ZGossipNode(configuration: configuration)
-}
-
-/// Waits until something is true, for a minute at most.
-func eventually(_ condition: () async throws -> Bool) async rethrows -> Bool {
-  let end = ContinuousClock.now + .seconds(60)
-  while ContinuousClock.now < end {
-    if try await condition() { return true }
-    // Trying without a pause would take the processor from the awaited work.
-    try? await Task.sleep(for: .milliseconds(2))
-  }
-  return false
 }
 
 /// Waits until a node has a tuple.

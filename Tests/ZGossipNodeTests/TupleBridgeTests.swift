@@ -3,6 +3,7 @@
 import Grapevine
 import GrapevineCore
 import GrapevineTransport
+import TestSupport
 import Testing
 import ZGossip
 import ZGossipBridge  // The other name of a part of ZGossipNode, by which programs may import it.
