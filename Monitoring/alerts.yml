@@ -87,7 +87,7 @@ groups:
           severity: warning
         annotations:
           summary: "A member of {{ $labels.job }} is a slow consumer."
-          description: "Its program reads too slowly, or its link has too little bandwidth. Either publishers are slowed down, or the member misses messages."
+          description: "Its program reads too slowly, its link has too little bandwidth, or it has just stopped responding. Either publishers are slowed down, or the member misses messages."
           action: "Run 'grapevine info' on any member to identify the slow consumer. Speed it up, or set --leave-slow-after on all agents."
 
       - alert: GrapevineAgentSlow

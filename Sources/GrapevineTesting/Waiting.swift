@@ -9,7 +9,9 @@ public struct WaitTimeout: Error, CustomStringConvertible {
 /// Waits until a condition is true, and checks it every few milliseconds.
 ///
 /// ```swift
-/// try await waitUntil("the cache is empty") { await cache.values.isEmpty }
+/// import GrapevineTesting
+///
+/// try await waitUntil("the flag has arrived") { await node.tuples.text("flags/new") != nil }
 /// ```
 ///
 /// - Parameters:
@@ -31,6 +33,8 @@ public nonisolated(nonsending) func waitUntil(
 /// Waits until a closure returns the expected value. If it times out, the error shows the last value.
 ///
 /// ```swift
+/// import GrapevineTesting
+///
 /// try await waitFor(.failed) { await node.members.member(named: "web-2")?.status }
 /// ```
 ///
