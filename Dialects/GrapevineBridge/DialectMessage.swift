@@ -22,3 +22,14 @@ public enum DialectNodeError: Error, Equatable, Sendable {
   /// The node has left, and is of no use any more.
   case hasLeft
 }
+
+extension DialectNodeError: CustomStringConvertible {
+  /// The cause and the remedy.
+  public var description: String {
+    switch self {
+    case .noContactAnswered:
+      "no seed responded: check the addresses, and that a node of that system runs there"
+    case .hasLeft: "the node has left the cluster: create a new node to join again"
+    }
+  }
+}
