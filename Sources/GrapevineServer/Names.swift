@@ -11,11 +11,17 @@ public typealias GossipBroadcast = Message
 /// The limits and times of the protocol: `Configuration` of `Grapevine`.
 public typealias GossipConfiguration = Configuration
 
+/// The protocol's counters: `Counters` of `Grapevine`.
+public typealias GossipCounters = Counters
+
 /// An address and a port: `Endpoint` of `Grapevine`.
 public typealias GossipEndpoint = Endpoint
 
 /// An event of a node: `Event` of `Grapevine`.
 public typealias GossipEvent = Event
+
+/// The lifecycle state of a node: `Lifecycle` of `Grapevine`.
+public typealias GossipLifecycle = Lifecycle
 
 /// A member, as a node knows it: `Member` of `Grapevine`.
 public typealias GossipMember = Member
@@ -23,8 +29,14 @@ public typealias GossipMember = Member
 /// The members that a node knows: `Members` of `Grapevine`.
 public typealias GossipMembers = Members
 
+/// The broadcasts that a node receives: `Messages` of `Grapevine`.
+public typealias GossipMessages = Messages
+
 /// A problem that a person should solve: `Notice` of `Grapevine`.
 public typealias GossipNotice = Notice
+
+/// The bytes of a message: `Payload` of `Grapevine`.
+public typealias GossipPayload = Payload
 
 /// A topic as one node uses it: `Topic` of `Grapevine`.
 public typealias GossipTopic = Topic

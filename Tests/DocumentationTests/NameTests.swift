@@ -34,7 +34,10 @@ import Testing
     }
 
     @Test func `GrapevineServer exports every public type, except those with everyday names`() throws {
-      let prefixed = "Audience Configuration Endpoint Event Member Members Message Notice Topic Tuple Tuples"
+      let prefixed = """
+        Audience Configuration Counters Endpoint Event Lifecycle Member Members Message Messages Notice \
+        Payload Topic Tuple Tuples
+        """
       let lowLevel = """
         DecodeError Effects EventLoop EventLoopClient EventLoopWait Generator Instant MonotonicClock \
         Nanoseconds Node UnixAddress WallClock
