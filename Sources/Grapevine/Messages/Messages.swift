@@ -85,18 +85,20 @@ public struct TypedMessages<Value: GossipMessage>: AsyncSequence, Sendable {
   let inbox: Inbox
   /// The topic of the messages; nil for those of any topic and of none.
   var topic: String?
-  var subscription: LoopSubscription?
+  var subscription: LoopTopic?
 
   /// Creates an iterator. From now on, the node queues messages of this type for it.
-  public func makeAsyncIterator() -> Iterator { Iterator(inbox, topic, subscription) }
+  public func makeAsyncIterator() -> Iterator { Iterator(inbox, topic, subscription?.subscribe()) }
 
   /// Waits for messages, and decodes them in the caller's task.
   public struct Iterator: AsyncIteratorProtocol {
     @usableFromInline let reading: ClaimedReading
     @usableFromInline var unconfirmed: LoopSubscription?
+    /// Keeps a scoped subscription until the loop exits.
+    private let subscription: LoopSubscription?
 
     init(_ inbox: Inbox, _ topic: String?, _ subscription: LoopSubscription?) {
-      unconfirmed = subscription
+      (unconfirmed, self.subscription) = (subscription, subscription)
       reading = ClaimedReading(inbox, Claim(tag: Array(Value.tag.utf8), topic: topic.map { Array($0.utf8) }))
       inbox.types.didUse(Value.self)
     }

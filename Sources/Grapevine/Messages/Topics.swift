@@ -26,23 +26,26 @@ extension GossipNode {
   /// topics, use ``subscription(_:includesOwn:)`` instead. If subscribing fails, the loop finishes and the
   /// node reports the notice `topicRefused`. To catch the error instead, call ``subscribe(_:)`` first.
   ///
+  /// If such a scoped subscription already covers the topic, the new subscription is scoped too: it lasts as
+  /// long as the returned sequence or a loop over it.
+  ///
   /// While an iterator exists, the topic's messages do not appear in `messages`. Typed messages are not
   /// decoded: their payload includes the tag.
   ///
   /// - Parameter topic: The topic, or an empty string for the messages without a topic.
   public nonisolated func messages(topic: String) -> TopicMessages {
-    TopicMessages(inbox: client.inbox, topic: topic, subscription: loopSubscription(unlessEmpty: topic))
+    TopicMessages(inbox: client.inbox, topic: topic, subscription: loopTopic(unlessEmpty: topic))
   }
 
   /// Subscribes to a topic like ``messages(topic:)``, and returns its messages of one type, decoded.
   public nonisolated func messages<Value: GossipMessage>(
     of _: Value.Type, topic: String
   ) -> TypedMessages<Value> {
-    TypedMessages(inbox: client.inbox, topic: topic, subscription: loopSubscription(unlessEmpty: topic))
+    TypedMessages(inbox: client.inbox, topic: topic, subscription: loopTopic(unlessEmpty: topic))
   }
 
-  private nonisolated func loopSubscription(unlessEmpty topic: String) -> LoopSubscription? {
-    topic.isEmpty ? nil : LoopSubscription(to: topic, on: self)
+  private nonisolated func loopTopic(unlessEmpty topic: String) -> LoopTopic? {
+    topic.isEmpty ? nil : LoopTopic(topic, of: self)
   }
 
   /// Returns a handle to publish and subscribe to a topic. `order` applies to the messages that you publish
@@ -82,7 +85,7 @@ public struct Topic: Sendable {
 
   /// Subscribes to the topic, and returns its messages of one type, decoded.
   public func messages<Value: GossipMessage>(of type: Value.Type) -> TypedMessages<Value> {
-    TypedMessages(inbox: node.client.inbox, topic: name, subscription: LoopSubscription(to: name, on: node))
+    TypedMessages(inbox: node.client.inbox, topic: name, subscription: LoopTopic(name, of: node))
   }
 }
 
@@ -157,18 +160,20 @@ public struct TopicMessages: AsyncSequence, Sendable {
 
   let inbox: Inbox
   let topic: String
-  let subscription: LoopSubscription?
+  let subscription: LoopTopic?
 
   /// Creates an iterator. From now on, the node queues the topic's messages for it.
-  public func makeAsyncIterator() -> Iterator { Iterator(inbox, topic, subscription) }
+  public func makeAsyncIterator() -> Iterator { Iterator(inbox, topic, subscription?.subscribe()) }
 
   /// Waits for messages.
   public struct Iterator: AsyncIteratorProtocol {
     @usableFromInline let reading: ClaimedReading
     @usableFromInline var unconfirmed: LoopSubscription?
+    /// Keeps a scoped subscription until the loop exits.
+    private let subscription: LoopSubscription?
 
     init(_ inbox: Inbox, _ topic: String, _ subscription: LoopSubscription?) {
-      unconfirmed = subscription
+      (unconfirmed, self.subscription) = (subscription, subscription)
       reading = ClaimedReading(inbox, Claim(topic: Array(topic.utf8)))
     }
 

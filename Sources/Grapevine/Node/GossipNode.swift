@@ -12,7 +12,7 @@ import Synchronization
 ///
 /// Before the node joins, you can subscribe, offer roles and write tuples. Sending throws an error, and loops
 /// over messages wait for the join. If the node has not begun to join 5 s after you created it, it reports
-/// the notice `notJoined`.
+/// the notice `notJoined`. After `leave`, sending and writing throw, and new sequences finish at once.
 ///
 /// The node runs on its own thread, which is also this actor's executor. The thread and its file descriptors
 /// are freed when the node leaves, or when you release the last reference to it.

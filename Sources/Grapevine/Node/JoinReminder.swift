@@ -22,15 +22,16 @@ struct JoinReminder {
 }
 
 extension Notice.Kind {
-  /// Your program created this node 5 s ago, and has not called `join` or `run()` yet. Until it does, loops
-  /// over messages receive nothing, and `waitUntilReady` and `runAsOwner` wait.
+  /// Your program has not called `join` or `run()` for 5 s since it created this node, or since a join failed.
+  /// Until it does, loops over messages receive nothing, and `waitUntilReady`, `runAsOwner` and calls to
+  /// entities wait.
   ///
   /// Call `join` or `run()` before you wait for the node, or wait in another task. If your program only takes
   /// long to set up, ignore this notice.
   public static let notJoined: Notice.Kind = Notice.Kind("notJoined") { _ in
     """
-    this node has not begun to join a cluster, so message loops, waitUntilReady and runAsOwner are still \
-    waiting: call join() or run() first, or wait in another task
+    this node is not a member and is not joining, so message loops and waitUntilReady are still waiting: call \
+    join() or run() first, or wait in another task
     """
   }
 }

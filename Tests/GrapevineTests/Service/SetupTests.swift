@@ -1,9 +1,10 @@
 // What each call does before the node joins, and after it has left.
 
-import Grapevine
 import GrapevineTesting
 import TestSupport
 import Testing
+
+@testable import Grapevine
 
 private struct Note: GossipMessage { var number: Int }
 
@@ -67,14 +68,40 @@ struct SetupTests {
     #expect(await fifth.next()?.topic == "e")
   }
 
-  @Test func `a subscription to a prefix serves more loops than subscribe allows`() async throws {
+  @Test func `loops under a prefix use up no topics, and outlive the prefix`() async throws {
     let (node, sender) = try await TestCluster.pair()
-    let rooms = try await node.subscription(prefix: "room/")
-    for number in 0..<1_024 { try await node.subscribe("other/\(number)") }
+    var rooms: TopicSubscription? = try await node.subscription(prefix: "room/")
+    for number in 0..<1_100 { _ = node.messages(topic: "room/\(number)").makeAsyncIterator() }
     var room = node.messages(topic: "room/7").makeAsyncIterator()
+    try await node.subscribe("news")
+    _ = rooms.take()
+    let other = Array("room/8".utf8)
+    #expect(
+      await eventually {
+        await !node.withClient { client in other.withRawBytes { client.driver.node.isOnlyScoped($0) } }
+      })
     try await sender.broadcast("hello", topic: "room/7")
     #expect(await room.next()?.text == "hello")
-    withExtendedLifetime(rooms) {}
+  }
+
+  @Test func `the first read does not undo unsubscribe, but a new loop subscribes again`() async throws {
+    let (node, sender) = try await TestCluster.pair()
+    let news = node.messages(topic: "news")
+    var (first, plain) = (news.makeAsyncIterator(), node.messages.makeAsyncIterator())
+    try await node.subscribe("news")
+    func send(_ text: String) async throws {
+      try await sender.broadcast(text, topic: "news")
+      try await sender.broadcast("sent")
+      #expect(await plain.next()?.text == "sent")
+    }
+    try await send("one")
+    await node.unsubscribe("news")
+    #expect(await first.next()?.text == "one")
+    try await send("two")
+    _ = news.makeAsyncIterator()
+    _ = await node.lifecycle
+    try await send("three")
+    #expect(await first.next()?.text == "three")
   }
 
   @Test func `a loop over an invalid topic ends with a notice`() async throws {
@@ -87,10 +114,15 @@ struct SetupTests {
     let log = CollectedLog()
     let joined = try await TestCluster.bootstrapped(logger: log.logger).founder
     let idle = try await GossipNode(on: MemoryNetwork())
+    let failed = try await GossipNode(.init(joinTimeout: .milliseconds(1), network: MemoryNetwork()))
+    await #expect(throws: JoinError.self) {
+      try await failed.join(endpoints: [MemoryNetwork.endpoint(port: 9)])
+    }
+    #expect(await failed.notices.first { $0.kind == .notJoined } != nil)
     let notice = await idle.notices.first { $0.kind == .notJoined }
     #expect(notice?.description.contains("call join() or run()") == true)
     await joined.leave()
-    #expect(log.first("has not begun to join") == nil)
+    #expect(log.first("is not joining") == nil)
   }
 
   @Test(arguments: [false, true])
