@@ -59,7 +59,8 @@ public final class TestCluster: Sendable {
     /// In the order of their starts. A node's seeds are the nodes before it, so exactly one node bootstraps.
     var slots: [Slot] = []
     var lastPort: UInt16 = 7_945
-    var isPartitioned: Bool = false
+    /// The side of each isolated port, during a partition.
+    var sides: [UInt16: Int] = [:]
     var failures: [String] = []
   }
 
@@ -88,7 +89,9 @@ public final class TestCluster: Sendable {
   fileprivate func stop() async -> [String] {
     let slots: [Slot] = state.withLock { $0.slots }
     // One program may fail when another program's node ends.
-    for slot in slots { slot.task?.expectCrash() }
+    for slot in slots { slot.task?.expect(.cleanup) }
+    // Before the crash, because a service group throws if `run()` returns without a cancellation.
+    for slot in slots { slot.task?.cancel() }
     for node in slots.compactMap(\.node) { await crash(node) }
     return state.withLock { state in
       state.slots = []
@@ -136,7 +139,8 @@ extension TestCluster {
       let slot = Slot(port: port ?? state.lastPort, configuration: original, program: program)
       state.slots.removeAll { $0.port == slot.port }
       defer { state.slots.append(slot) }
-      return (slot.port, state.slots)
+      // An isolated member restarts on its own side. After the partition, the other side reconnects to it.
+      return (slot.port, state.slots.filter { port == nil || state.sides[$0.port] == state.sides[slot.port] })
     }
     var seeds: [UInt16] = []
     for slot in earlier where await slot.node?.lifecycle != .destroyed { seeds.append(slot.port) }
@@ -185,7 +189,7 @@ extension TestCluster {
   }
 
   private func isKnownToOthers(_ node: GossipNode) async -> Bool {
-    guard !state.withLock({ $0.isPartitioned }), slot(of: node)?.configuration.core.membership != nil else {
+    guard state.withLock({ $0.sides.isEmpty }), slot(of: node)?.configuration.core.membership != nil else {
       return true
     }
     for other in nodes where other !== node && slot(of: other)?.configuration.core.membership != nil {
@@ -200,15 +204,19 @@ extension TestCluster {
 extension TestCluster {
   /// Stops a member as if its process was killed. The other members soon report it as `failed`.
   ///
-  /// The node sends and saves nothing more, its sequences finish, and `run()` returns. The cluster then cancels
-  /// the node's program and waits for it. For a graceful shutdown, call the node's `leave()` instead.
+  /// The node sends and saves nothing more, its sequences finish, and `run()` returns. Entities stop without
+  /// a call of `entityWillStop`. The cluster then cancels the node's program and waits for it, unless that
+  /// program is the caller. For a graceful shutdown, call the node's `leave()` instead.
   public func crash(_ node: GossipNode) async {
     let slot: Slot? = slot(of: node)
-    slot?.task?.expectCrash()
+    slot?.task?.expect(.crash)
     await node.crash()
     guard let slot, let task = slot.task else { return }
+    task.cancel()
+    // A program that crashes its own node cannot wait for itself. The cleanup waits for it.
+    guard !task.isCurrent else { return }
     update(slot.port) { $0.task = nil }
-    let hasEnded: Bool = await task.stop(timeout: patience)
+    let hasEnded: Bool = await task.waitForEnd(timeout: patience)
     state.withLock { state in
       if let error = task.takeError() {
         state.failures.append("the program of \(slot.label) threw: \(error)")
@@ -239,14 +247,17 @@ extension TestCluster {
 
   /// Isolates some members until you call ``heal()``. They can still reach each other, also after a restart.
   public func partition(_ nodes: [GossipNode]) {
-    state.withLock { $0.isPartitioned = true }
+    state.withLock { state in
+      let side: Int = (state.sides.values.max() ?? 0) + 1
+      for node in nodes { state.sides[node.localEndpoint.port] = side }
+    }
     network.partition(nodes.map(\.localEndpoint))
   }
 
   /// Ends all partitions. The members reconnect shortly afterwards, and fetch the messages that they missed.
   public func heal() {
     network.heal()
-    state.withLock { $0.isPartitioned = false }
+    state.withLock { $0.sides = [:] }
   }
 
   /// Makes a node lose the next `count` broadcasts that it would deliver.

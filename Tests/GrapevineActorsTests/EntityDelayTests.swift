@@ -1,9 +1,10 @@
 // Entities whose start, calls or stop take long, and work that lives with an instance.
 
 import Grapevine
-import GrapevineActors
 import TestSupport
 import Testing
+
+@testable import GrapevineActors
 
 /// Does what its key says.
 distributed actor Sleeper: StoppingEntity, RunningEntity {
@@ -177,6 +178,18 @@ struct EntityDelayTests {
     try await sleepers["a"].ping()
     await node.leave()
     try await running
+  }
+
+  @Test func `a crash cancels the work of an entity, and does not call entityWillStop`() async throws {
+    try await withTestCluster(probeInterval: .seconds(1)) { cluster in
+      let node = try await cluster.start("host")
+      let system = try await GossipActorSystem(node, configuration: Pair.patient)
+      try await host(on: system, .patient)["timer"].ping()
+      #expect(await log.gets("run begins"))
+      await cluster.crash(node)
+      #expect(await eventually { system.entityKinds.entityCount == 0 })
+      #expect(log.entries == ["started timer", "run begins", "run is cancelled"])
+    }
   }
 
   @Test func `a call to an entity before the join and after leave names the remedy`() async throws {

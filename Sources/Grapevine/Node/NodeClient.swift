@@ -363,7 +363,11 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
   }
 
   private func didEnter(_ lifecycle: Lifecycle) {
-    reminder.cancel()
+    if lifecycle == .disconnected {
+      reminder = JoinReminder(now: MonotonicClock.now())
+    } else {
+      reminder.cancel()
+    }
     outbox.stage.setOpen(lifecycle == .connected)
     if lifecycle == .connected { directInbox.overhear?(.joined) }
     if lifecycle == .connected { joinLatest = MonotonicClock.now() + Self.listTime }
@@ -467,6 +471,7 @@ extension NodeClient {
   func crash() {
     guard driver.node.lifecycle != .destroyed else { return }
     (hasLeft, hasCrashed, isLeaveWanted) = (true, true, false)
+    roles.didCrash()
     _ = inbox.withdraw()
     driver.tupleKeeper?.dropUncommitted()
     driver.destroy()

@@ -54,6 +54,7 @@ public final class GossipRole: Sendable {
   private let reports: Mutex<LeakyBucket> = Mutex(LeakyBucket())
   /// Whether the offer has ended only until `resumeOffer`.
   private let isSuspended: Atomic<Bool> = Atomic(false)
+  private let isCrashed: Atomic<Bool> = Atomic(false)
 
   fileprivate init(_ name: String, of node: GossipNode) {
     (self.name, self.node) = (name, WeakNode(node: node))
@@ -166,6 +167,8 @@ public final class GossipRole: Sendable {
 
   func report(_ notice: Notice) { notices.send(notice) }
 
+  func didCrash() { isCrashed.store(true, ordering: .sequentiallyConsistent) }
+
   func wakeNode() {
     if due.insert(name) { node.node?.loop.wake() }
   }
@@ -176,6 +179,8 @@ extension GossipRole {
   package var isOffering: Bool { ownership.withLock { $0.isOffering } }
   /// Whether the node has left.
   package var hasEnded: Bool { changes.isFinished }
+  /// Whether a test has crashed the node. Its instances then save nothing and run no stop handlers.
+  package var hasCrashed: Bool { isCrashed.load(ordering: .sequentiallyConsistent) }
   /// A number that grows with each change that may let an instance start.
   package var epoch: UInt64 { changes.epoch }
   /// Whether the node was paused, and has not ended its instances yet.

@@ -172,6 +172,9 @@ final class NodeRoles {
     }
   }
 
+  /// Tells all roles that a test has crashed the node. Call it before `finish`.
+  func didCrash() { for entry in entries.values { entry.role?.didCrash() } }
+
   /// Ends all instances and all waits, since the node has left.
   func finish() {
     (hasEnded, deadlines) = (true, [:])

@@ -33,6 +33,7 @@ package final class RoleStore: Sendable {
   /// Runs a call of the store within the timeout, and wakes the `StoreWatch` when it fails.
   func bounded<Output: Sendable>(_ call: @escaping @Sendable () async throws -> Output) async throws -> Output
   {
+    guard !role.hasCrashed else { throw CancellationError() }
     do { return try await withStoreTimeout(rules.storeTimeout, call) } catch {
       if !hasFailed.exchange(true, ordering: .relaxed) { role.changes.open() }
       throw error is StoreTimeout ? StoreTimeout(limit: rules.storeTimeout, cause: rows?.delayCause) : error

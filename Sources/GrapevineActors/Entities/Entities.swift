@@ -46,7 +46,8 @@ extension GossipActorSystem {
   /// Makes this member a host of entities, and returns them.
   ///
   /// If the node has joined or is joining, this method waits until the node is ready. You can also call it before `join` or
-  /// `run()`, as for `GossipRole.offer()`. The member then begins to host when it becomes ready.
+  /// `run()`, as for `GossipRole.offer()`. The member then begins to host when it becomes ready. Until then, calls to entities
+  /// wait for the join, up to their timeout.
   ///
   /// ```swift
   /// import GrapevineActors

@@ -263,7 +263,7 @@ extension EntityHost {
       Task.detached { [self, phase = entity.phase] in
         if case .running(let instance) = phase, let id = instance.actor.id as? GossipActorID {
           system.resignID(id)
-          await instance.end(as: EntityAddress(kind: kind, key: entity.key))
+          await instance.end(as: EntityAddress(kind: kind, key: entity.key), in: role)
         }
         self.state.withLock { state in
           state.delays.remove(entity)

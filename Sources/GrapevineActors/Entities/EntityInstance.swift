@@ -42,10 +42,10 @@ struct EntityInstance {
   func cancelWork() { work?.cancel() }
 
   /// Waits for its `run`, its `entityWillStop` and its last save, one after the other.
-  func end(as address: EntityAddress) async {
+  func end(as address: EntityAddress, in role: GossipRole) async {
     work?.cancel()
     await work?.value
-    if let entity = actor as? any StoppingEntity {
+    if let entity = actor as? any StoppingEntity, !role.hasCrashed {
       await ChainScope(CallChain().entering(address)).run { await entity.notifyOfStop() }
     }
     await state?.close()

@@ -107,6 +107,37 @@ struct TestClusterTests {
     }
   }
 
+  @Test func `a member that restarts during a partition rejoins afterwards`() async throws {
+    try await withCluster { cluster in
+      let (first, second) = (try await cluster.start("first"), try await cluster.start("second"))
+      cluster.partition([second])
+      let again = try await cluster.restart(second)
+      cluster.heal()
+      #expect(await eventually { await first.members.member(named: "second")?.run == again.identity })
+      #expect(await eventually { await again.members.counts.alive == 2 })
+    }
+  }
+
+  @Test func `a program crashes its own node, and a job saves nothing afterwards`() async throws {
+    let store = MemoryStateStore()
+    try await withCluster { cluster in
+      let saved = Mutex<Bool?>(nil)
+      let other = try await cluster.start("other")
+      try await cluster.start("worker") { node in
+        async let running: Void = node.run()
+        try await node.runAsOwner(of: "job", storing: 0, in: store) { state in
+          _ = await node.messages.first { _ in true }
+          await cluster.crash(node)
+          let isSaved = await Task { (try? await state.update { $0 += 1 }) != nil }.value
+          saved.withLock { $0 = isSaved }
+        }
+        try await running
+      }
+      try await other.broadcast("now")
+      try await waitFor(false, timeout: .seconds(60)) { saved.withLock { $0 } }
+    }
+  }
+
   @Test func `only the next messages at one member are lost, also a large one`() async throws {
     try await withCluster { cluster in
       let (victim, witness) = (Recorder(), Recorder())
@@ -155,14 +186,23 @@ struct TestClusterTests {
     }
     let error = await #expect(throws: TestClusterError.self) {
       try await withCluster { cluster in
-        let late = try await cluster.start("late") { node in
+        let isThrowing = Atomic(false)
+        try await cluster.start("late") { node in
           async let _ = node.run()
-          for await _ in node.messages { throw Broken() }
+          for await _ in node.messages {
+            isThrowing.store(true, ordering: .relaxed)
+            throw Broken()
+          }
         }
-        try await cluster.start("sender").broadcast("fail")
-        #expect(await eventually { await late.lifecycle == .destroyed })
-        // The program throws only after its node has left.
-        try await Task.sleep(for: .seconds(1))
+        // The cleanup makes this program throw too, which is no failure.
+        try await cluster.start("sender") { node in
+          try await node.join()
+          while true {
+            try await node.broadcast("fail")
+            await Task.pause(for: .milliseconds(10))
+          }
+        }
+        try await waitUntil("it throws", timeout: .seconds(60)) { isThrowing.load(ordering: .relaxed) }
       }
     }
     #expect(error?.description == "the program of \"late\" threw: Broken()")
