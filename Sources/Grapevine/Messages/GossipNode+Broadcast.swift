@@ -80,8 +80,12 @@ extension GossipNode {
       _ = try await broadcastLarge(message.bytes, handling)
       return
     }
-    while try !stage(message, topic: topic, order: order, level: level, isServed: isServed) {
+    var hasWaited: Bool = false
+    while try !stage(
+      message, topic: topic, order: order, level: level, isServed: isServed, hasWaited: hasWaited)
+    {
       await outbox.stage.waitForRoom()
+      hasWaited = true
       try Task.checkCancellation()
     }
   }
@@ -109,10 +113,12 @@ extension GossipNode {
   @usableFromInline
   nonisolated func stage(
     _ message: EncodedMessage, topic: [UInt8] = [], order: MessageOrder = .unordered, level: DeliveryLevel,
-    isServed: Bool = false
+    isServed: Bool = false, hasWaited: Bool = false
   ) throws(BroadcastError) -> Bool {
     try topic.withRawBytes { topic throws(BroadcastError) in
-      try stage(message, Outbox.Handling(level: level, order: order, topic: topic, isServed: isServed))
+      try stage(
+        message,
+        Outbox.Handling(level: level, order: order, topic: topic, isServed: isServed, hasWaited: hasWaited))
     }
   }
 

@@ -15,6 +15,8 @@ final class Outbox: Sendable {
     var topic = UnsafeRawBufferPointer(start: nil, count: 0)
     /// Whether the sender is a server that delivers it to its own clients.
     var isServed: Bool = false
+    /// Whether the sender has already waited for room.
+    var hasWaited: Bool = false
 
     /// Whether it travels as it is.
     var isPlain: Bool { order == .unordered && topic.isEmpty }
@@ -52,7 +54,9 @@ final class Outbox: Sendable {
   /// - Throws: `tooLarge`, `notConnected`, `topicTooLong`, `unordered`.
   func push(_ payload: UnsafeRawBufferPointer, _ handling: Handling) throws(BroadcastError) -> Stage.Outcome {
     if !handling.isPlain || payload.count > payloadLimit { try check(payload, handling) }
-    let outcome = stage.push(StagedHead(handling, length: payload.count).word, handling.topic, payload)
+    let outcome = stage.push(
+      StagedHead(handling, length: payload.count).word, handling.topic, payload, hasWaited: handling.hasWaited
+    )
     if case .closed = outcome { throw .notConnected }
     if !handling.topic.isEmpty, !handling.isServed, handling.order != .unordered {
       hasOrdered.store(true, ordering: .relaxed)

@@ -66,14 +66,18 @@ package final class Stage: Sendable {
   private let state: Mutex<State>
   private let capacity: Int
 
+  /// Further bytes for callers that have waited. All waiting callers resume together, so a caller in a tight
+  /// loop could otherwise fill each new buffer before the others run.
+  private static var reserve: Int { 16 << 10 }
+
   /// Creates a stage of so many bytes.
   package init(capacity: Int, isOpen: Bool) {
     self.capacity = capacity
-    state = Mutex(State(buffer: StageBuffer(capacity: capacity), isOpen: isOpen))
+    state = Mutex(State(buffer: StageBuffer(capacity: capacity + Self.reserve), isOpen: isOpen))
   }
 
   /// Returns a buffer to exchange.
-  package func emptyBuffer() -> StageBuffer { StageBuffer(capacity: capacity) }
+  package func emptyBuffer() -> StageBuffer { StageBuffer(capacity: capacity + Self.reserve) }
 
   /// Sets whether messages are accepted.
   package func setOpen(_ isOpen: Bool) {
@@ -101,9 +105,9 @@ package final class Stage: Sendable {
   /// The short way for small messages: other modules cannot specialise what appends a value, and a call for each value
   /// costs more than the copy.
   package func push(
-    _ head: UInt64, _ first: UnsafeRawBufferPointer, _ second: UnsafeRawBufferPointer
+    _ head: UInt64, _ first: UnsafeRawBufferPointer, _ second: UnsafeRawBufferPointer, hasWaited: Bool = false
   ) -> Outcome {
-    push(length: MemoryLayout<UInt64>.size + first.count + second.count) { buffer in
+    push(length: MemoryLayout<UInt64>.size + first.count + second.count, hasWaited: hasWaited) { buffer in
       buffer.append(head)
       if !first.isEmpty { buffer.append(contentsOf: first) }
       buffer.append(contentsOf: second)
@@ -112,10 +116,12 @@ package final class Stage: Sendable {
 
   /// Stages a message of `length` bytes, which `write` appends.
   @inline(__always)
-  package func push(length: Int, _ write: (inout StageBuffer) -> Void) -> Outcome {
+  package func push(length: Int, hasWaited: Bool = false, _ write: (inout StageBuffer) -> Void) -> Outcome {
     state.withLock { state in
       guard state.isOpen else { return .closed }
-      guard state.waiters.isEmpty, state.buffer.hasRoom(for: length) else { return .full }
+      guard hasWaited || state.waiters.isEmpty,
+        state.buffer.hasRoom(for: hasWaited ? length : length + Self.reserve)
+      else { return .full }
       let isFirst = state.buffer.used == 0
       write(&state.buffer)
       return isFirst ? .first : .behind
