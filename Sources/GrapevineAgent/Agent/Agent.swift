@@ -49,6 +49,7 @@ actor Agent {
   private nonisolated let parting = Mutex<Task<Farewell, Never>?>(nil)
   /// Whether the agent has a rate limit.
   nonisolated let isLimited: Mutex<Bool>
+  nonisolated let reloads = ReloadCounts()
   /// Whether the node is leaving right now.
   nonisolated let isLeaving = Mutex<Bool>(false)
   /// Whether a signal or a command has asked the agent to end.

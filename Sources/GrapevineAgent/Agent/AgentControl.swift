@@ -21,7 +21,7 @@ extension Agent {
       let requests = ControlRequest.all(
         of: node, options.node, tuples: options.node.core.tuples, keys: keys, policy: options.keptPolicy,
         tags: tags,
-        listeners: listeners, redis: redis.withLock { $0 }, held: held,
+        listeners: listeners, redis: redis.withLock { $0 }, held: held, reloads: reloads,
         // Sends a signal, so that the agent has a single shutdown path.
         part: {
           self.partNow()

@@ -8,6 +8,12 @@ import GrapevineSecurity
 import GrapevineTransport
 import Synchronization
 
+/// The outcomes of reloads. `info` reports them, so that the sender of a SIGHUP can confirm its effect.
+final class ReloadCounts: Sendable {
+  let succeeded = Atomic<Int>(0)
+  let failed = Atomic<Int>(0)
+}
+
 extension Agent {
   /// The options that a reload applies immediately.
   private static let changeable: Set<String> = [
@@ -33,7 +39,7 @@ extension Agent {
     if isReady { manager.tell(.reloading) }
     switch read {
     case .success(let new): await take(new)
-    case .failure(let error): log.complain(.error, "nothing was reloaded: \(error.message)")
+    case .failure(let error): failReload("nothing was reloaded: \(error.message)")
     }
     if isReady { manager.tell(.ready) }
   }
@@ -55,14 +61,20 @@ extension Agent {
       if changed.contains("--topic") { try await listeners?.setTopics(new.topics) }
       try await setHandlers(new)
     } catch {
-      return log.complain(.error, "the reload was incomplete: \(error)")
+      return failReload("the reload was incomplete: \(error)")
     }
     log.level = new.logLevel ?? .info
     present = new
+    reloads.succeeded.add(1, ordering: .releasing)
     if !fixed.isEmpty {
       log.complain("restart the agent to apply these changes: \(fixed.joined(separator: ", "))")
     }
     tellReload(changed, isAll: fixed.isEmpty)
+  }
+
+  private func failReload(_ reason: String) {
+    log.complain(.error, reason)
+    reloads.failed.add(1, ordering: .releasing)
   }
 
   private func setTags(_ new: [String: String], _ node: GossipNode) async throws {

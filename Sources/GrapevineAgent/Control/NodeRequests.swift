@@ -12,7 +12,7 @@ extension ControlRequest {
   static func all(
     of node: GossipNode, _ configuration: GossipNode.Configuration = .init(), tuples rules: TupleRules?,
     keys: ClusterKeys? = nil, policy: KeptPolicy = KeptPolicy(), tags: AgentTags? = nil, listeners: Listeners,
-    redis: AgentRedis? = nil, held: HeldTuples = HeldTuples(),
+    redis: AgentRedis? = nil, held: HeldTuples = HeldTuples(), reloads: ReloadCounts = ReloadCounts(),
     part: @escaping @Sendable () async -> Farewell = { Farewell() }, end: @escaping @Sendable () -> Void = {}
   ) -> [ControlRequest] {
     let tags = tags ?? AgentTags(given: configuration.core.membership?.tags ?? [:])
@@ -21,7 +21,7 @@ extension ControlRequest {
       + tuples(of: node, rules: rules, own: own, held: held)
       + talk(of: node) + [question(node, listeners.names), reply(node), listen(listeners), events(listeners)]
       + [Self.keys(keys, policy), clusterKeys(keys, of: node), links(of: node)]
-      + info(of: node, configuration, listeners, redis)
+      + info(of: node, configuration, listeners, redis, reloads)
       + distances(of: node) + [owner(node), keepOpen(held)]
       + memberChanges(of: node, tags: tags, part: part, end: end)
       + (configuration.cut.map { [deaf($0)] } ?? [])

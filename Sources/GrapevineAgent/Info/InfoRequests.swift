@@ -6,18 +6,21 @@ import GrapevineConsole
 import GrapevineCore
 import GrapevinePlatform
 import GrapevineTransport
+import Synchronization
 
 extension ControlRequest {
   /// Returns the requests about the agent. Docs/control-socket.md describes them.
   static func info(
     of node: GossipNode, _ configuration: GossipNode.Configuration, _ listeners: Listeners,
-    _ redis: AgentRedis?
+    _ redis: AgentRedis?, _ reloads: ReloadCounts
   ) -> [ControlRequest] {
-    [info(node, configuration, listeners.handlers, redis), counters(node, listeners, redis)]
+    [info(node, configuration, listeners.handlers, redis, reloads), counters(node, listeners, redis)]
   }
 
   private static func info(
-    _ node: GossipNode, _ configuration: GossipNode.Configuration, _ handlers: Handlers, _ server: AgentRedis?
+    _ node: GossipNode, _ configuration: GossipNode.Configuration, _ handlers: Handlers,
+    _ server: AgentRedis?,
+    _ reloads: ReloadCounts
   ) -> ControlRequest {
     ControlRequest(name: "info", usage: "info") { words, answer in
       try Self.check(words, of: "info")
@@ -31,6 +34,8 @@ extension ControlRequest {
           object.field("end", true)
           state.write(to: &object)
           object.field("unappliedKeys", handlers.unappliedCount)
+          object.field("reloads", reloads.succeeded.load(ordering: .acquiring))
+          object.field("failedReloads", reloads.failed.load(ordering: .acquiring))
           redis?.writeState(to: &object)
         }
       }
