@@ -54,9 +54,10 @@ def effective(options: Options, directory: str) -> dict[str, str]:
     return values | {name: words[-1].partition("=")[2] for name, words in options.items() if words}
 
 
-def can_share(running: Options, wanted: Options) -> bool:
+def conflict(running: Options, wanted: Options) -> str:
+    """Describes the differences that prevent sharing an agent; empty if there is none."""
     ignored: Options = dict.fromkeys(CHANGEABLE, [])
-    return not difference(running | ignored, wanted | ignored)
+    return difference(running | ignored, wanted | ignored)
 
 
 def difference(running: Options, wanted: Options) -> str:

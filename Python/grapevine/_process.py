@@ -206,16 +206,16 @@ class AgentProcess:
 
     def _compare(self, seat: Seat, cause: str = "") -> None:
         running: _options.Options = seat.read().get("options", self._options)
-        if not _options.can_share(running, self._options):
+        if conflict := _options.conflict(running, self._options):
             raise Error(
                 f"{cause}the agent on port {self._port} was started with other options "
-                f"({_options.difference(running, self._options)}): only join, tag, topic and log_level may "
-                "differ, so use the same ones, or stop its processes first", "options")
+                f"({conflict}): only join, tag, topic and log_level may differ, "
+                "so use the same ones, or stop its processes first", "options")
 
     def _stored_plan(self) -> Plan | None:
         """Returns the plan, unless it is left over: the package of 0.8.0 does not remove the file."""
         plan: Plan | None = self._seat.plan()
-        return plan if plan and _options.can_share(plan.options, self._options) else None
+        return plan if plan and not _options.conflict(plan.options, self._options) else None
 
     def _plan(self) -> Plan:
         return self._stored_plan() or Plan(self._options)

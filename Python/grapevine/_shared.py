@@ -2,11 +2,12 @@
 
 The newest call stores its options as the plan. Any process then makes the agent match the plan, one process
 at a time. SIGHUP applies tags, topics and the log level, and the request `join` contacts new seeds, so no
-connection closes. The agent is replaced only for a higher version, or if it cannot reload a changed value.
+connection closes. The agent is replaced only for a higher version, or if it does not confirm a reload.
 Every restart uses the plan. A process of 0.8.0 knows no plan, so its restart is corrected afterwards.
 """
 
 import contextlib
+import math
 import os
 import re
 import signal
@@ -29,7 +30,7 @@ from ._seat import Claim, namespace
 
 # Seconds for the agent to leave, or to become ready. Chosen here: as long as systemd allows a service.
 _TIMEOUT: float = 90
-# Seconds to wait for the effect of a reload, and for new seeds. Chosen here: both need milliseconds.
+# Seconds to wait for new seeds, and for other short steps. Chosen here: they need milliseconds.
 _CHANGE_TIMEOUT: float = 2
 
 
@@ -116,13 +117,17 @@ class SharedAgent(AgentProcess):
     async def _check_options(self, deadline: float) -> None:
         """Raises the agent's error for invalid options, before they can harm the other processes."""
         if _options.difference((await self._record(deadline))["options"], self._options):
-            names: tuple[str, ...] = (*_options.CHANGEABLE, "bind", "config", "region", "transport")
-            words: list[str] = [word for name in names for word in self._options.get(name, [])]
             # A command that does not run at all is reported by the update.
             with contextlib.suppress(OSError):
-                command: list[str] = [self._program, "agent", "--check", *words]
-                if fault := _fault(await run(command, self._agents_directory(), self._runner, deadline)):
-                    raise Error(fault)
+                await self._check(self._program, self._options, deadline)
+
+    async def _check(self, program: str, options: Options, deadline: float = math.inf) -> None:
+        """Raises the first problem that `agent --check` finds."""
+        words: list[str] = [word for each in command_line(options, False).values() for word in each]
+        command: list[str] = [program, "agent", "--check", *words]
+        for line in (await run(command, self._agents_directory(), self._runner, deadline)).splitlines():
+            if line.startswith("grapevine agent: "):
+                raise Error(line)
 
     def _propose(self) -> bool:
         running: Plan = Plan(self._seat.read().get("options", self._options))
@@ -186,13 +191,11 @@ class SharedAgent(AgentProcess):
         running: tuple[int, ...] = _parse_version(info[-1]["version"])
         is_usable: bool = version >= running and plan.refused != _identity(program)
         await self._meet(set(plan.options.get("join", [])) - set(record["options"].get("join", [])))
-        can_reload: bool = "program" in record and record.get("namespace") == namespace("pid")
-        before, after = (
-            command_line({**options, "join": []}, can_reload)
-            for options in (record["options"], plan.options))
-        needs_restart: bool = bool(_options.difference(before, after))
+        needs_restart: bool = (
+            _differ(record["options"], plan.options, has_file=False)
+            and not await self._reload(record, plan, info[-1]))
         if not needs_restart:
-            await self._reload(record, plan, info[-1]["process"] if can_reload else None)
+            await self._record_options(record, plan.options)
         if needs_restart or is_usable and version > running:
             fallback: str = record.get("program") or _program_of(record) or self._planned_program(plan)
             await self._replace(program if is_usable else fallback, fallback, claim)
@@ -233,34 +236,46 @@ class SharedAgent(AgentProcess):
                 if "error" in lines[0] and not lines[0]["error"].endswith("is this agent itself"):
                     log.warning("the new seed %s was not joined: %s", seed, lines[0]["error"])
 
-    async def _reload(self, record: dict[str, Any], plan: Plan, process: int | None) -> None:
+    async def _reload(self, record: dict[str, Any], plan: Plan, before: Line) -> bool:
+        """Returns whether the agent with this `info` has applied the plan without being replaced."""
+
         def step() -> bool:
-            # A restart in the meantime has used the plan.
             if self._seat.read() == record:
-                if process:
-                    os.kill(process, signal.SIGHUP)
-                self._seat.write({**record, "options": plan.options})
+                os.kill(before["process"], signal.SIGHUP)
             return True
 
-        if not _options.difference(record["options"], plan.options):
-            return
-        await self._repeat(step, self._runner, deadline_after(_TIMEOUT))
-        # The agent confirms no reload, but its tags show one.
-        old, new = _tags(record["options"]), _tags(plan.options)
-        changed: list[str] = [key for key in {*old, *new} if old.get(key) != new.get(key)]
-        deadline: float = deadline_after(_CHANGE_TIMEOUT)
+        # Agent 0.8.0 confirms no reload.
+        is_supported: bool = "program" in record and "reloads" in before
+        is_reachable: bool = record.get("namespace") == namespace("pid")
+        if not is_supported or not is_reachable or _differ(record["options"], plan.options, has_file=True):
+            return False
+        deadline: float = deadline_after(_TIMEOUT)
+        await self._repeat(step, self._runner, deadline)
         while monotonic() < deadline:
+            status: Line = (await ask_once(self._runner, self.path, b"info\n", deadline))[-1]
+            # A restart in the meantime has used the plan.
+            if status.get("member") != before["member"] or status["reloads"] > before["reloads"]:
+                return True
+            if status["failedReloads"] > before["failedReloads"]:
+                break
             await self._runner.wait(deadline_after(PAUSE))
-            status: Line = (await ask_once(self._runner, self.path, b"info\n", deadline_after(_TIMEOUT)))[-1]
-            if all(status.get("tags", {}).get(key) == new.get(key) for key in changed):
-                return
+        log.warning("the shared agent has failed to reload its options, so it is restarted")
+        return False
+
+    async def _record_options(self, record: dict[str, Any], options: Options) -> None:
+        def step() -> bool:
+            # A restart in the meantime has written its own record.
+            if self._seat.read() == record:
+                self._seat.write({**record, "options": options})
+            return True
+
+        if _options.difference(record["options"], options):
+            await self._repeat(step, self._runner, deadline_after(_TIMEOUT))
 
     async def _replace(self, program: str, fallback: str, claim: Claim) -> None:
         """Restarts the agent with another command. If that command fails, the earlier one returns."""
         options, directory = self._plan().options, self._agents_directory()
-        words: list[str] = [word for each in command_line(options, False).values() for word in each]
-        if fault := _fault(await run([program, "agent", "--check", *words], directory, self._runner)):
-            raise Error(fault)
+        await self._check(program, options)
         if not (info := await self._await_agent(needs_ready=True)):
             return
         helper: Line = {}
@@ -312,11 +327,6 @@ class SharedAgent(AgentProcess):
             raise
 
 
-def _fault(output: str) -> str:
-    """Returns the first problem that `agent --check` has found."""
-    return next((line for line in output.splitlines() if line.startswith("grapevine agent: ")), "")
-
-
 def _parse_version(text: str, prefix: str = "") -> tuple[int, ...]:
     found: re.Match[str] | None = re.search(prefix + r"(\d+)\.(\d+)\.(\d+)", text)
     return tuple(map(int, found.groups())) if found else ()
@@ -334,6 +344,7 @@ def _program_of(record: dict[str, Any]) -> str:
     return os.path.realpath(path) if is_known else ""
 
 
-def _tags(options: Options) -> dict[str, str]:
-    return {key: value for key, _, value in (
-        word.removeprefix("--tag=").partition("=") for word in options.get("tag", []))}
+def _differ(before: Options, after: Options, has_file: bool) -> bool:
+    """Whether the agent's arguments differ in more than their seeds."""
+    first, second = (command_line({**options, "join": []}, has_file) for options in (before, after))
+    return bool(_options.difference(first, second))

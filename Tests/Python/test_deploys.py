@@ -3,6 +3,7 @@
 import asyncio
 import fcntl
 import os
+import shutil
 import signal
 import subprocess
 import threading
@@ -100,6 +101,56 @@ def test_changes_keep_the_options_of_config(bed: PythonBed, address: str) -> Non
     (bed.home / "conf").write_text(f"bind {address}\ntag a=file\ntag b=file\nlog-level debug\n")
     with grapevine.start(config="conf", tag="a=1") as node, grapevine.start(config="conf", tag="b=2"):
         until(lambda: node.members()[0].tags == {"a": "file", "b": "2"})
+
+
+@pytest.mark.parametrize("line, keyword", [
+    ("redis-password secret", "redis"), ("plaintext send-sealed", "keys")])
+def test_a_line_of_config_may_depend_on_a_keyword(
+    bed: PythonBed, address: str, line: str, keyword: str
+) -> None:
+    subprocess.run([bed.program, "keygen", "keys"], check=True)
+    (bed.home / "secret").touch(0o600)
+    (bed.home / "secret").write_text("a" * 24)
+    (bed.home / "conf").write_text(line)
+    options: dict[str, Any] = {
+        "bind": address, "config": "conf", keyword: {"redis": f"{host()}:6379", "keys": "keys"}[keyword]}
+    with grapevine.start(**options), grapevine.start(**options, tag="v=2", timeout=None) as node:
+        assert info(node.path)["tags"]["v"] == "2"
+
+
+@pytest.mark.parametrize("change", [{"tag": "v=2"}, {"topic": "new"}, {"log_level": "info"}], ids=str)
+def test_a_refused_reload_restarts_the_agent(
+    bed: PythonBed, address: str, change: dict[str, Any], caplog: pytest.LogCaptureFixture
+) -> None:
+    options: dict[str, Any] = {"bind": address, "keys": "keys"}
+    (first := bed.home / "first").mkdir()
+    subprocess.run([bed.program, "keygen", "keys"], check=True)
+    shutil.copy("keys", first)
+    os.chdir(first)
+    with grapevine.start(**options) as node:
+        node.put("flag", "on")
+        agent: int = info(node.path)["process"]
+        # The agent can no longer read its key file, because the deploy has deleted the first release.
+        os.chdir(bed.home)
+        shutil.rmtree(first)
+        for _ in range(2):
+            grapevine.start(**options, **change, timeout=None).close()
+        assert info(node.path)["process"] != agent and node.get("flag") == b"on"
+        assert caplog.text.count("failed to reload") == 1
+        ((name, value),) = change.items()
+        assert f'{name.replace("_", "-")} "{value}"' in Path(node.path).with_suffix(".conf").read_text()
+        assert info(node.path).get("tags", {}) == ({"v": "2"} if name == "tag" else {})
+
+
+def test_a_listener_that_names_its_topic_outlasts_its_removal(bed: PythonBed, address: str) -> None:
+    peer = bed.agent()
+    options: dict[str, Any] = {"bind": address, "join": peer.address}
+    with grapevine.start(**options, topic="old") as node, node.listen("old") as messages:
+        grapevine.start(**options, topic="new", timeout=None).close()
+        assert info(node.path)["reloads"] == 1
+        with grapevine.connect(peer.path) as other:
+            other.broadcast("old", "still")
+        assert messages.next(PATIENCE).data == b"still"
 
 
 def test_invalid_options_raise_and_change_nothing(address: str) -> None:

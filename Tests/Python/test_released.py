@@ -71,6 +71,8 @@ def test_released_programs_work_with_either_package_and_either_agent(
             shutil.rmtree(tree / "Python")
             (tree / "Python").symlink_to(ROOT / "Python")
             omitted += PRIVATE
+            # It expects `topic` among the forbidden differences, but calls may now differ in it.
+            omitted += ["test_other_options_are_named"] * (release.version == (0, 8, 0))
         with (tree / "log").open("w") as log:
             # Its pytest.ini and conftest.py choose the package of that tree.
             runs[tree] = bed.spawn(

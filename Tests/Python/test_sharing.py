@@ -74,7 +74,7 @@ def test_the_last_close_ends_the_agent_and_a_restart_finds_its_data(
 def test_other_options_are_named_and_another_address_is_free(bed: PythonBed) -> None:
     address: str = host()
     with grapevine.start(bind=f"{address}:7946", name="a") as node:
-        with pytest.raises(grapevine.Error, match=r"\(name is a there, and b here; topic is unset there"):
+        with pytest.raises(grapevine.Error, match=r"\(name is a there, and b here\): only"):
             grapevine.start(bind=f"{address}:7946", name="b", topic="news")
         with grapevine.start(bind=f"{host()}:7946", name="b") as other:
             assert [each.members()[0].name for each in (node, other)] == ["a", "b"]
