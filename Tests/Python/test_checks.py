@@ -1,5 +1,6 @@
 """`grapevine tuples hold --check`."""
 
+import re
 import signal
 import subprocess
 import time
@@ -72,8 +73,16 @@ def test_the_tuple_returns_only_after_enough_successes_in_a_row(bed: PythonBed) 
         until(agent.tuples)
         finish_checks(bed, 1)
         until(lambda: not agent.tuples())
+    assert re.findall(r"succeeded \((\d) of 3\)", log(bed)) == ["1", "2"] * 4
     program.terminate()
     assert program.wait(PATIENCE) == 0
+
+
+def test_a_holder_that_never_held_its_tuple_does_not_claim_so(bed: PythonBed) -> None:
+    program = hold(bed, bed.agent(), "false")
+    until(lambda: log(bed))
+    program.terminate()
+    assert program.wait(PATIENCE) == 0 and log(bed).endswith("stopping, so the tuple is not held\n")
 
 
 def test_a_recovery_spares_the_tuple_of_another_writer(bed: PythonBed) -> None:

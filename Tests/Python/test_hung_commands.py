@@ -1,13 +1,16 @@
-"""Health checks and handlers that cannot be killed, and the orphans of those that can."""
+"""Health checks, handlers and `--answer` commands that cannot be killed, and the orphans of killed ones."""
 
 import os
 import signal
 import subprocess
 import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
 from agents import PATIENCE, PythonBed, until
+
+import grapevine
 
 # Without this capability, root cannot signal the processes of other users.
 WITHOUT_KILL: list[str] = ["setpriv", "--bounding-set=-kill", "--inh-caps=-kill"]
@@ -17,7 +20,6 @@ SURVIVORS: dict[str, str] = {
     "the shell": f"echo $$ >>hung; exec {OTHER_USER}",
     "a child": f"{OTHER_USER} & echo $! >>hung; wait",
     "a silent child": f"{OTHER_USER} >/dev/null 2>&1 & echo $! >>hung; wait",
-    "another group": "setsid sleep 600 & echo $! >>hung; wait",
 }
 
 
@@ -46,10 +48,41 @@ def test_a_check_that_cannot_be_killed_fails_and_no_other_starts(bed: PythonBed,
     (bed.home / "hang").touch()
     until(lambda: not agent.tuples())
     (process,) = lines(bed.home / "hung")
-    assert sum("cannot be killed" in line for line in lines(bed.home / "log")) == 1
+    (report,) = [line for line in lines(bed.home / "log") if "cannot be killed" in line]
+    assert f"(process group {os.getpgid(int(process))})" in report
     (bed.home / "hang").unlink()
     os.kill(int(process), signal.SIGKILL)
     until(agent.tuples)
+
+
+def test_a_daemon_of_a_killed_check_holds_back_no_check(bed: PythonBed) -> None:
+    agent = bed.agent()
+    # The daemon inherits the output of the first check, which times out.
+    check: str = "if [ ! -e daemon ]; then setsid sleep 600 & echo $! >daemon; wait; fi"
+    hold(bed, [], agent.path, check, "1s")
+    until(agent.tuples)
+    os.kill(int(lines(bed.home / "daemon")[0]), signal.SIGKILL)
+    assert "timed out" in (log := (bed.home / "log").read_text()) and "cannot be killed" not in log
+
+
+def test_requests_that_expire_behind_an_answer_that_cannot_be_killed_never_run(bed: PythonBed) -> None:
+    require(*WITHOUT_KILL, "setpriv", "--reuid=65534", "true")
+    # Too much output triggers the kill sooner than the timeout of 30 s.
+    flood: str = "setpriv --reuid=65534 sh -c 'head -c 2000000 /dev/zero; exec sleep 600'"
+    command: str = f'q=$(cat); echo $q >>runs; [ $q != flood ] || {{ echo $$ >hung; exec {flood}; }}; echo ok'
+    agent = bed.agent("--answer", command, wrapper=WITHOUT_KILL)
+    with grapevine.connect(bed.agent().path) as node, ThreadPoolExecutor() as pool:
+        until(lambda: len(node.members()) == 2)
+        with pytest.raises(grapevine.Truncated):
+            node.ask("flood", within=PATIENCE)
+        assert "cannot be killed" in agent.log.read_text()
+        assert not node.ask("expired", within=1)
+        waiting = pool.submit(node.ask, "open", within=PATIENCE)
+        time.sleep(1)
+        assert lines(agent.home / "runs") == ["flood"]
+        os.kill(int(lines(agent.home / "hung")[0]), signal.SIGKILL)
+        assert [answer for _, answer in waiting.result(PATIENCE)] == [b"ok"]
+    assert lines(agent.home / "runs") == ["flood", "open"]
 
 
 @pytest.mark.parametrize("survivor", ["the shell", "a child"])

@@ -123,6 +123,9 @@ extension GossipNode {
 
 // Questions.
 extension GossipNode {
+  /// Whether a request is unanswered and has not timed out.
+  package func isOpen(_ question: MemberQuestion) -> Bool { client.isOpen(question: question.call) }
+
   /// The requests that other members send to this member. The sequence finishes when the node leaves.
   ///
   /// To handle requests concurrently, use ``answerQuestions(atOnce:_:)`` instead.

@@ -23,6 +23,8 @@ extension NodeClient {
     }
   }
 
+  func isOpen(question: UInt64) -> Bool { driver.node.isOpen(question: question, now: MonotonicClock.now()) }
+
   func answer(_ call: UInt64, with message: EncodedMessage, truncation: AnswerTruncation) throws(DirectError)
     -> Attempt<UInt64>
   {

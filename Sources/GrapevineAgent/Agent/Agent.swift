@@ -410,6 +410,7 @@ actor Agent {
       hasChosenLimit: options.answerLimit != nil)
     program.warn = { [log] in log.complain($0) }
     program.find = { [weak node] in await node?.members.member($0) }
+    program.isOpen = { [weak node] in await node?.isOpen($0) ?? false }
     Task(executorPreference: answering) { await program.answer(node.questions, on: answering) }
   }
 

@@ -335,7 +335,8 @@ package enum AgentCommand {
     Option(
       name: "--answer-limit", placeholder: "BYTES",
       value: .integer(1...AnswerProgram.outputLimit, default: AnswerProgram.outputLimit),
-      help: "Truncate the output of --answer to this size", defaultText: "1 MiB"),
+      help: "Truncate the output of --answer to this size. The default is also the maximum",
+      defaultText: "1 MiB"),
     Option(
       name: "--message-limit", placeholder: "BYTES",
       value: .integer(64 << 10...1 << 30, default: TransferRules().limit),

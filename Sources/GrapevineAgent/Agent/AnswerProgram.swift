@@ -27,17 +27,23 @@ struct AnswerProgram: Sendable {
   var patience: Nanoseconds = 30_000_000_000
   /// Finds the member that asks.
   var find: @Sendable (StableID) async -> Member? = { _ in nil }
+  /// Whether the asker still waits for an answer.
+  var isOpen: @Sendable (MemberQuestion) async -> Bool = { _ in true }
   /// Called when the command fails or its output is truncated.
   var warn: @Sendable (String) -> Void = { Standard.error("grapevine agent: \($0)\n") }
 
-  /// Bytes of output after which a command is killed. Chosen here: longer things are files.
+  /// The highest value of `limit`. Chosen here: longer things are files.
   static let outputLimit = 1 << 20
+  /// Bytes of output after which a command is killed. It leaves room for trailing newlines, which are no part
+  /// of the answer.
+  private static let killLimit: Int = outputLimit + 1_024
 
   /// Answers questions until the node leaves.
   ///
   /// - Parameter executor: The loop that sends the answers while the next command runs.
   func answer(_ questions: DirectSequence<MemberQuestion>, on executor: EventLoop) async {
     for await question in questions {
+      guard await isOpen(question) else { continue }
       var survivor: KilledCommand?
       do {
         let (answer, isTruncated): ([UInt8], Bool) = try output(
@@ -80,8 +86,8 @@ struct AnswerProgram: Sendable {
   ///
   /// - Parameters:
   ///   - environment: Variables besides those of this process.
-  ///   - detectsTruncation: Whether the asker can be told of a truncation. Only then does a command that is
-  ///     killed for printing too much produce an answer.
+  ///   - detectsTruncation: Whether the asker can be told of a truncation. Only then does a command that
+  ///     prints more than `outputLimit` produce an answer.
   ///   - didSurvive: Receives the command if it cannot be killed.
   /// - Throws: When the command cannot be started, exits with a code other than 0, or times out.
   func output(
@@ -90,15 +96,18 @@ struct AnswerProgram: Sendable {
   ) throws(AnswerFailure) -> (bytes: [UInt8], isTruncated: Bool) {
     var output: [UInt8] = []
     let run = ShellRun(
-      command: command, environment: environment, patience: patience, outputLimit: Self.outputLimit)
-    if let fault = run.run(question, take: { output += $0 }, didSurvive: didSurvive).fault {
-      guard output.count > Self.outputLimit, detectsTruncation else {
-        throw AnswerFailure(description: fault)
-      }
+      command: command, environment: environment, patience: patience, outputLimit: Self.killLimit)
+    var fault: String? = run.run(question, take: { output += $0 }, didSurvive: didSurvive).fault
+    if output.count <= Self.killLimit {
+      if let fault { throw AnswerFailure(description: fault) }
+      while output.last == UInt8(ascii: "\n") { output.removeLast() }
+      if output.count > Self.outputLimit { fault = "it printed more than \(Self.outputLimit) bytes" }
+    }
+    if let fault {
+      guard detectsTruncation else { throw AnswerFailure(description: fault) }
       warn("the reply of the --answer command was truncated to \(limit) bytes: \(fault)")
       return (Array(output.prefix(limit)), true)
     }
-    while output.last == UInt8(ascii: "\n") { output.removeLast() }
     if output.count > limit {
       warn(
         "the --answer command printed \(output.count) bytes, and the reply was truncated to \(limit): raise --answer-limit"

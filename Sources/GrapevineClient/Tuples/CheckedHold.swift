@@ -47,7 +47,7 @@ final class CheckedHold: Sendable {
     try start("holder") { hold.keep(TupleHolder(call, value)) }
     _ = Signals.wait()
     hold.stop()
-    TupleHolder.log("stopping: the tuple is not held any more")
+    TupleHolder.log("stopping, so the tuple is not held")
     try start("linger") {
       sleep(until: MonotonicClock.now() + check.linger)
       _exit(ExitCode.success)
@@ -114,6 +114,8 @@ final class CheckedHold: Sendable {
       if isChanged {
         _ = Standard.write([0], to: alarm[1])
         log(fault, failures: streak.failures, output)
+      } else if fault == nil, state.withLock({ $0.isHealthy != true && !$0.isStopped }) {
+        TupleHolder.log("the check succeeded (\(streak.successes) of \(check.successes))")
       }
       if survivor?.waitForExit(until: next) == true { survivor = nil }
       Self.sleep(until: next)

@@ -1,8 +1,8 @@
 // The processes of a shell command after SIGKILL.
 //
-// A process survives the signal if it belongs to another user, as under `sudo -u` (kill(2), EPERM), or if it
-// has left the command's process group, as `timeout` does. A process that waits for a hung disk dies only
-// afterwards.
+// A process survives the signal if it belongs to another user, as under `sudo -u` (kill(2), EPERM). A
+// process that waits for a hung disk dies only afterwards. A process that has left the command's process
+// group, such as a daemon, is no longer part of the command: it may run forever, so nothing waits for it.
 
 import GrapevineConsole
 import GrapevineCore
@@ -29,10 +29,11 @@ package struct KilledCommand {
     return true
   }
 
-  /// Whether the shell and its process group have exited, and no other process has the command's output open.
+  /// Whether the shell and its process group have exited.
   private func hasExited() -> Bool {
+    // A survivor must not block on a full pipe.
     if child.output >= 0 { _ = child.readBytes() }
-    guard child.reap(), child.output < 0 else { return false }
+    guard child.reap() else { return false }
     return kill(-child.pid, 0) != 0 && errno == ESRCH || hasOnlyZombies()
   }
 

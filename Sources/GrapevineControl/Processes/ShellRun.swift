@@ -136,7 +136,7 @@ package struct ShellRun {
     _ = poll(&ends, 2, milliseconds)
   }
 
-  /// Kills a command and all that it started. Returns the failure, in words.
+  /// Kills a command's process group. Returns the failure, in words.
   private func kill(_ child: ChildProcess, because reason: String, _ didSurvive: (KilledCommand) -> Void)
     -> String
   {
@@ -145,6 +145,6 @@ package struct ShellRun {
     let killed = KilledCommand(child: child)
     if killed.waitForExit(until: MonotonicClock.now() + Self.killTimeout) { return reason }
     didSurvive(killed)
-    return "\(reason) and cannot be killed (process \(child.pid) or one that it started)"
+    return "\(reason) and cannot be killed (process group \(child.pid))"
   }
 }

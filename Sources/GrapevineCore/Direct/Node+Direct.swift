@@ -95,6 +95,11 @@ extension Node {
   /// Stops sending a long message to one member. It has no outcome, and may have arrived.
   package mutating func cancelLongDirect(_ token: UInt64) { direct.endUpload(ofMessage: token) }
 
+  /// Whether a question of another member is unanswered and has not timed out.
+  package func isOpen(question: UInt64, now: Instant) -> Bool {
+    direct.calls.question(question, now: now) != nil
+  }
+
   /// Answers a question of another member, once.
   ///
   /// - Parameters:
