@@ -133,7 +133,7 @@ def reboot_of_all(cluster, first):
 
 @contextlib.contextmanager
 def cut_off(server: Server) -> Iterator[None]:
-    server.set_health(False)
+    server.oracle.interrupt(server.name)
     server.site.cut()
     yield
     server.site.heal()
@@ -142,7 +142,7 @@ def cut_off(server: Server) -> Iterator[None]:
 
 @contextlib.contextmanager
 def paused(server: Server) -> Iterator[None]:
-    server.set_health(False)
+    server.oracle.interrupt(server.name)
     server.send_signal(signal.SIGSTOP)
     paused_at = now()
     yield
@@ -293,6 +293,18 @@ def during(absence: Absence, inner: Event) -> Event:
             inner(cluster, server)
             time.sleep(1)
     return named(f"while another is {absence.__name__}, {inner.__name__}", event)
+
+
+def restart_beside_a_suspect(cluster: Cluster, server: Server) -> None:
+    """Another server is suspected while this one starts, and resumes before it is declared failed."""
+    suspect = choose_second(cluster, server)
+    witness = cluster.bystanders()[0]
+    go_away(cluster, server, signal.SIGTERM)
+    with paused(suspect):
+        until(lambda: suspect.name not in witness.living(), f"{suspect.name} is suspected")
+        server.start([witness])
+        time.sleep(1)
+    server.await_readiness()
 
 
 def together(first: Event, second: Event) -> Event:

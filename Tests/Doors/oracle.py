@@ -4,7 +4,8 @@
    time in between. A repetition is marked, and history never passes for new.
 2. In a quiet cluster, what a reader has built equals the map, or the list of members.
 3. A partial state never passes for the whole, and decides no condition. The first ready answer after a
-   start has the members and the held tuples of all healthy servers.
+   start has the members and the held tuples of all running servers. A server that is paused or cut off
+   is excused only once it has been declared failed.
 4. What was confirmed is done.
 5. A sign of loss needs a cause, and excuses only what that cause can have lost. A deploy, a cut, a pause
    and a backlog within the budget are no cause at a member that keeps running.
@@ -25,6 +26,8 @@ ON_ITS_WAY = 5
 # Chosen here: senders may wait for a member until it has failed, and a newcomer 5 s for history. The
 # shortest timeout for a missing message is 30 s (Docs/limits.md).
 LONGEST_DELAY = 25
+# Chosen here: members declare a failure at slightly different times. The shortest suspicion lasts 4 s.
+FAILURE_SPREAD = 1.5
 OUT_OF_ORDER = "messages came after later ones, without a sign"
 DELAYED = f"messages between healthy servers took over {LONGEST_DELAY} s"
 
@@ -93,12 +96,12 @@ class Oracle:
         # Since when each server is healthy; infinite while it is not.
         self.healthy_since: dict[str, float] = defaultdict(float)
         self.numbering = threading.Lock()
-        # The members and held tuples of each server that has been healthy since all servers had them.
+        # The members and held tuples of each server whose programs have run since all servers had them.
         self.known: dict[str, dict[str, set[str]]] = {}
-        # What first answers have lacked: at which server, of which one, and the report.
-        self.omissions: list[tuple[str, str, str]] = []
-        # The servers that a healthy one has declared failed since the last verdict, as under heavy loss.
-        self.accused: set[str] = set()
+        # What first answers have lacked: when, at which server, of which server, and the report.
+        self.omissions: list[tuple[float, str, str, str]] = []
+        # When a healthy server first declared each server failed since the last verdict.
+        self.failed_at: dict[str, float] = {}
 
     def send(self, run: Run, topic: str, order: str = "none") -> Message:
         """Numbers a message. The messages of one run and topic must reach their agent in this order."""
@@ -119,20 +122,27 @@ class Oracle:
         if not is_healthy:
             self.known.pop(server, None)
 
+    def interrupt(self, server: str) -> None:
+        """Records a pause or a cut. The server's programs still run, so first answers must include them."""
+        self.healthy_since[server] = math.inf
+
     def take_first_answer(self, server: str, request: str, state: str, names: set[str]) -> None:
         for other, known in self.known.copy().items():
             if lacking := sorted(known[state] - names):
-                self.omissions.append((server, other, f"{request}: the first ready answer lacks {lacking}"))
+                text = f"{request}: the first ready answer lacks {lacking}"
+                self.omissions.append((self.now(), server, other, text))
 
     def take_failure(self, observer: str, member: str) -> None:
         if self.healthy_since[observer] < math.inf:
-            self.accused.update(name for name, each in self.known.copy().items() if member in each["members"])
+            for name, known in self.known.copy().items():
+                if member in known["members"]:
+                    self.failed_at.setdefault(name, self.now())
 
     def judge_first_answers(self) -> None:
-        for server, other, text in self.omissions:
-            if other not in self.accused:
+        for answered_at, server, other, text in self.omissions:
+            if self.failed_at.get(other, math.inf) > answered_at + FAILURE_SPREAD:
                 self.report(server, text)
-        self.omissions, self.accused = [], set()
+        self.omissions, self.failed_at = [], {}
 
     def will_kill(self, run: Run, survivors: "Collection[Reader]", lasts_until: float = 0) -> None:
         """Permits signs for what survivors lack of a run. They close no later subscriber (Docs/redis.md)."""

@@ -18,7 +18,7 @@ FIXED: dict[str, Sequence] = {
         (events.reader_restart, 0), (events.on_bad_links(events.replacement, 20, 1), 1)]),
     "three servers": ([FULL, FULL, FULL], [
         (events.power_cut, 2), (events.together(events.kill, events.reboot), 1), (events.cut, 0),
-        (events.new_disk, 1), (events.stop_of_all, 2)]),
+        (events.new_disk, 1), (events.restart_beside_a_suspect, 0), (events.stop_of_all, 2)]),
     "listeners": ([BARE, FULL], [(events.backlog_after_large_messages, 1)]),
     "commands": ([BARE, FULL], [(events.busy_topic, 1), (events.backlog("deploy", 200_000, 40), 0)]),
     "order": ([PLAIN, PLAIN, BARE], [
@@ -32,7 +32,7 @@ RESTARTS = [
     events.restart, events.kill, events.power_cut, events.reboot, events.new_disk, events.reader_restart]
 OTHERS = [
     events.slow_contact, events.cut, events.pause, events.stop_of_all, events.reboot_of_all,
-    events.replacement, events.long_cut_after_a_hole]
+    events.replacement, events.long_cut_after_a_hole, events.restart_beside_a_suspect]
 DEATHS = [events.death, events.death_and_replacement]
 LOADS = [
     events.large_messages, events.busy_topic, events.backlog("news", 1_000, 15),

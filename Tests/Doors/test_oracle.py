@@ -155,6 +155,15 @@ class Verdicts(unittest.TestCase):
         self.oracle.take_failure("one", "other")
         self.expect("lacks ['one']")
 
+    def test_a_paused_server_is_excused_only_once_it_has_been_declared_failed(self) -> None:
+        self.oracle.known = {"paused": {"members": {"paused"}}}
+        self.oracle.interrupt("paused")
+        self.oracle.take_first_answer("early", "members", "members", set())
+        self.time += 2
+        self.oracle.take_failure("other", "paused")
+        self.oracle.take_first_answer("late", "members", "members", set())
+        self.expect("early: members: the first ready answer lacks ['paused']")
+
 
 if __name__ == "__main__":
     unittest.main()
