@@ -2,6 +2,9 @@
 //
 // A comparison of lists proves nothing by itself: its datagrams may be lost, and the neighbour may be new too. So only a ready
 // neighbour ends a comparison with the number of its members, and the list is whole when it has as many.
+//
+// A suspected member may be alive and hold tuples, but a comparison names only its id, which is too little to list it. A node
+// that is missing a suspect therefore waits until the suspect has refuted the suspicion or has been declared failed.
 
 /// The last step to readiness, which follows that of the tuples.
 struct ListReadiness {
@@ -10,10 +13,17 @@ struct ListReadiness {
   private var isWhole: Bool = false
   /// Since when the list is all that the node waits for.
   private(set) var waitingSince: Instant = .never
+  /// When a comparison last named a suspect that this node does not list as a live member.
+  var missedSuspectAt: Instant?
 
-  /// Handles the end of a comparison; `theirs` is 0 from a neighbour that is not ready.
-  mutating func didCompare(living: Int, theirs: UInt64) {
-    if theirs > 0, living >= theirs { isWhole = true }
+  /// Handles the end of a comparison.
+  ///
+  /// - Parameters:
+  ///   - theirs: The neighbour's number of members; 0 from a neighbour that is not ready.
+  ///   - isEqual: Whether both lists had the same hash. Only that proves that a missing suspect has been listed or has
+  ///     failed, because 0.8.0 leaves suspects out of its number.
+  mutating func didCompare(living: Int, theirs: UInt64, isEqual: Bool) {
+    if theirs > 0, living >= theirs, isEqual || missedSuspectAt == nil { isWhole = true }
   }
 
   /// - Parameter hasSource: Whether a neighbour may be ready.
@@ -22,8 +32,10 @@ struct ListReadiness {
   }
 
   /// Ends the wait if the list is whole. The timeout is for neighbours that keep no list, or members that this node refuses.
+  /// It restarts while a suspect is missing, since every suspicion ends by itself.
   mutating func decide(isReceiving: Bool, now: Instant) {
-    guard isWhole || !isReceiving && now >= waitingSince + TupleReadiness.patience else { return }
+    let timeout: Instant = max(waitingSince, missedSuspectAt ?? waitingSince) + TupleReadiness.patience
+    guard isWhole || !isReceiving && now >= timeout else { return }
     (isReached, waitingSince) = (true, .never)
   }
 }

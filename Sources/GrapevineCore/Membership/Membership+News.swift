@@ -44,7 +44,14 @@ extension Membership {
       return alive.run == run && alive.incarnation != table[MemberTable.own].incarnation
     }
     let verdict = try Verdict(kind, from: &cursor)
-    guard isOpen, isAnnounced, let place = table.find(verdict.id) else { return false }
+    let found: Int? = table.find(verdict.id)
+    // A full table would refuse the suspect anyway.
+    if isContents, verdict.status == .suspect, counters.membersRefused == 0,
+      found.map({ table[$0].isLiving }) != true
+    {
+      sync.readiness.missedSuspectAt = now
+    }
+    guard isOpen, isAnnounced, let place = found else { return false }
     let entry = table[place]
     if place == MemberTable.own {
       if verdict.status == .failed, verdict.accuser != Verdict.nobody, !hasLeft, !sync.isNewcomer,

@@ -175,9 +175,8 @@ extension Membership {
         differs, bits: bits, first: first, count: count, on: slot, &links, now: now, counters: &counters,
         into: &effects)
     }
-    // The number chooses the parts of a comparison. At its end, it vouches for the list: see `ListReadiness`. The parts
-    // cannot introduce a suspected member.
-    let members: UInt64 = sync.readiness.isReached || bits == 0 && next != 0 ? UInt64(table.counts.alive) : 0
+    // The number chooses the parts of a comparison. At its end, it vouches for the list: see `ListReadiness`.
+    let members: UInt64 = sync.readiness.isReached || bits == 0 && next != 0 ? UInt64(table.livingCount) : 0
     links.send(on: slot, now: now, counters: &counters, into: &effects) { _, writer in
       writer.write(MessageKind.compared)
       writer.write(bits)
@@ -248,7 +247,7 @@ extension Membership {
   }
 
   private mutating func endSync(members: UInt64) {
-    sync.readiness.didCompare(living: table.livingCount, theirs: members)
+    sync.readiness.didCompare(living: table.livingCount, theirs: members, isEqual: sync.bits == 0)
     sync.stop()
     sync.isNewcomer = false
   }

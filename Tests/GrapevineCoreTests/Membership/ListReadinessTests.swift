@@ -46,15 +46,79 @@ struct ListReadinessTests {
     #expect(world.run(4 * 300 + 50) { members[1].node.isReady })
   }
 
-  @Test func `a newcomer does not wait for the verdict on suspected members`() throws {
-    let members = try world.cluster(5, configuration: World.listed)
+  /// Isolates the last member, which holds a tuple if the configuration has tuples, until all others suspect it.
+  private func suspectLast(of count: Int, configuration: Configuration = World.tuples) throws -> [Member] {
+    let members = try world.cluster(count, configuration: configuration)
+    if configuration.tuples != nil {
+      try world.publish("held", [1], by: members[count - 1], lifetime: .ephemeral)
+    }
     world.run(10_000)
-    members[3...].forEach(world.crash)
-    try #require(world.run(10_000) { members[0].node.membership.table.counts.suspect == 2 })
-    world.run(20)
-    let newcomer = try world.add(9, configuration: World.listed)
+    world.isolate(members[count - 1])
+    try #require(
+      world.run(10_000) { members.dropLast().allSatisfy { $0.node.membership.table.counts.suspect == 1 } })
+    return members
+  }
+
+  /// Rewrites the COMPARED messages of these members as 0.8.0 sends them, without suspected members in the count.
+  private func countAsRelease8(_ members: [Member]) {
+    world.route = { packet in
+      guard let sender = members.first(where: { $0.endpoint == packet.source }),
+        case .compared(let bits, let next, 1...)? = messages(in: packet.bytes, sender: 1)?.last,
+        let slot = sender.node.links.up.first(where: { sender.node.links[$0].endpoint == packet.destination })
+      else { return packet }
+      let alive = UInt64(sender.node.membership.table.counts.alive)
+      let ending = bytes(of: [.compared(bits: bits, next: next, members: alive)])
+      var packet = packet
+      packet.bytes = linkFrame(
+        packet.bytes.dropFirst(Frame.linkHeader).dropLast(ending.count) + ending,
+        number: UInt16(packet.bytes[5]) << 8 | UInt16(packet.bytes[6]), key: sender.node.links[slot].sendKey)
+      return packet
+    }
+  }
+
+  @Test(arguments: [false, true], [false, true])
+  func `a ready newcomer has a suspected member and its tuple`(isAmongRelease8: Bool, isRestart: Bool) throws
+  {
+    let members = try suspectLast(of: 4)
+    if isAmongRelease8 { countAsRelease8(members) }
+    let newcomer = try world.add(9, configuration: World.tuples)
+    if isRestart { newcomer.node.recall(members[0].node.memberSnapshot) }
     world.join(newcomer, [members[0].endpoint])
-    #expect(world.run(300) { newcomer.node.isReady })
+    try #require(!world.run(700) { newcomer.node.isReady })
+    // Later comparisons lose the frames that name the suspect.
+    let isIsolated = world.isLost
+    world.isLost = { isIsolated($0) || messages(in: $0.bytes, sender: 1)?.contains(.contents) == true }
+    try #require(!world.run(1_000) { newcomer.node.isReady })
+    world.isLost = { _ in false }
+    #expect(world.run(3_000) { newcomer.node.isReady })
+    #expect(newcomer.node.membership.table.livingCount == 5 && newcomer.node.tupleCount == 1)
+  }
+
+  @Test func `a ready member counts suspects, so that newcomers of earlier releases wait too`() throws {
+    let members = try suspectLast(of: 4)
+    let newcomer = try world.add(9, configuration: World.tuples)
+    world.join(newcomer, [members[0].endpoint])
+    world.run(500)
+    let answers = world.sent.filter { $0.destination == newcomer.endpoint }
+      .flatMap { messages(in: $0.bytes, sender: 1) ?? [] }
+    #expect(answers.contains { if case .compared(1..., _, 5) = $0 { true } else { false } })
+  }
+
+  /// A suspicion that nobody can confirm outlasts the newcomer's own timeouts: 5 s without tuples, else a minute.
+  @Test(arguments: [(2, false, 4), (2, true, 16), (5, true, 4)])
+  func `a newcomer is ready soon after a suspect is declared failed`(count: Int, hasTuples: Bool, factor: Int)
+    throws
+  {
+    var configuration = World.tuples
+    configuration.membership?.suspicionFactor = factor
+    if !hasTuples { configuration.tuples = nil }
+    let members = try suspectLast(of: count, configuration: configuration)
+    let newcomer = try world.add(9, configuration: configuration)
+    world.join(newcomer, [members[0].endpoint])
+    func hasFailed() -> Bool { members.dropLast().contains { $0.node.membership.table.counts.failed == 1 } }
+    #expect(world.run(120_000) { hasFailed() || newcomer.node.isReady } && hasFailed())
+    #expect(world.run(2_000) { newcomer.node.isReady })
+    #expect(newcomer.node.tupleCount == 0)
   }
 
   @Test func `a member that restarts during a cut knows that it is cut off`() throws {

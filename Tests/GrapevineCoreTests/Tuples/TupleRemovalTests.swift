@@ -107,7 +107,8 @@ struct TupleRemovalTests {
     for number in 4...6 {
       let next = try world.add(number, configuration: configuration, knowsAddress: true)
       world.join(next, [members[0].endpoint])
-      try #require(world.run(5_000) { next.node.isReady })
+      // The newcomer may have to wait until the members that crashed before are declared failed.
+      try #require(world.run(60_000) { next.node.isReady })
       world.crash(members[0])
       members[0] = next
     }
