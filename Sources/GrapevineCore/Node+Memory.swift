@@ -16,6 +16,11 @@ extension Node {
   /// The bytes of the budget that the driver may borrow; nil without a budget.
   package var spareMemory: Int? { freeMemory.map { $0 + transfers.lendableBytes } }
 
+  /// The bytes of `spareMemory` that the retained messages occupy once they have reached `keptBytes`.
+  package var retentionMemory: Int {
+    broadcasts.store.budget.map { $0 + 2 * MessageArchive.segmentBytes } ?? 0
+  }
+
   /// Makes the kept messages leave so many bytes to the driver. Nothing else yields, so a slow reader slows nobody.
   package mutating func lendMemory(_ bytes: Int) { broadcasts.store.lend(bytes) }
 

@@ -7,7 +7,9 @@ package protocol MemoryBorrower: Sendable {
   var isBorrowing: Bool { get }
 
   /// Shrinks to the spare memory, and returns the bytes that it uses of it. Without a budget, `spare` is nil.
-  func borrow(from spare: Int?) -> Int
+  ///
+  /// - Parameter retention: The bytes of `spare` that the retained messages may need.
+  func borrow(from spare: Int?, retention: Int) -> Int
 }
 
 extension GossipNode {
@@ -16,7 +18,9 @@ extension GossipNode {
 
 extension NodeClient {
   func lendMemory(to borrower: any MemoryBorrower) {
-    let bytes: Int = borrower.isBorrowing ? borrower.borrow(from: driver.node.spareMemory) : 0
+    let bytes: Int =
+      borrower.isBorrowing
+      ? borrower.borrow(from: driver.node.spareMemory, retention: driver.node.retentionMemory) : 0
     driver.node.lendMemory(bytes)
   }
 }

@@ -1,4 +1,5 @@
-// Lets the kept messages, and then the backlog, yield to the other programs of the agent's control group.
+// Frees memory when the agent's cgroup is nearly full: first that of stalled readers, then that of the retained
+// messages, and last that of the other readers.
 
 import Grapevine
 import GrapevineTransport
@@ -13,6 +14,9 @@ struct MemoryWatch {
   /// The bytes that the backlog keeps however full a group is. Chosen here: half of what one reader may leave unread.
   private static var leastBacklog: Int { 16 << 20 }
 
+  /// The allowance below which the retained messages may have to yield before the next reading.
+  private static var lowAllowance: Int { 4 << 20 }
+
   /// Reads the bytes by which the kept messages may grow until the next reading; negative when they must shrink.
   func readAllowance() -> Int? {
     // Chosen here: an eighth of the limit stays available, for the programs' code and their next allocations.
@@ -21,6 +25,16 @@ struct MemoryWatch {
     }.min()
     // Other agents of the group read the same figure.
     return spare.map { min($0, $0 / 2) }
+  }
+
+  /// Reads the allowance, after stalled readers have released memory that the retained messages may soon need.
+  func readAllowance(releasingFrom backlog: ReaderBacklog) -> Int? {
+    guard let allowance = readAllowance() else { return nil }
+    let shortfall: Int = 2 * Self.lowAllowance - allowance
+    guard shortfall > 0, backlog.bytes > BacklogMemory.least else { return allowance }
+    // The allowance is half of the available memory.
+    backlog.releaseStalled(2 * shortfall, least: BacklogMemory.least)
+    return readAllowance()
   }
 
   /// Starts the readings, on a thread of their own: the output may block the agent's thread.
@@ -33,12 +47,12 @@ struct MemoryWatch {
     Task(executorPreference: try EventLoop(name: "memory")) {
       var (hasWarned, held): (Bool, Int) = (false, 0)
       repeat {
-        guard let allowance = readAllowance() else { continue }
+        guard let allowance = readAllowance(releasingFrom: backlog) else { continue }
         held = await node.limitKeptGrowth(to: allowance)
         if held + allowance < 0 {
           backlog.fit(into: 0, least: max(Self.leastBacklog, backlog.bytes + held + allowance))
         }
-        guard held > 0, allowance < 4 << 20, !exchange(&hasWarned, with: true) else { continue }
+        guard held > 0, allowance < Self.lowAllowance, !exchange(&hasWarned, with: true) else { continue }
         warn(
           "the cgroup is low on memory, so the agent retains fewer messages for offline members: raise "
             + "the cgroup's limit, or reserve memory for the agent with --memory")

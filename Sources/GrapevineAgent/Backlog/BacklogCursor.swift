@@ -61,10 +61,15 @@ final class BacklogCursor: @unchecked Sendable {
   /// The memory that `shrink` can release. A follower of tuples queues no more than its commands run at once, and loses nothing.
   var heldBytes: Int { intake?.isPaced == true ? 0 : unread + (current?.bytes ?? 0) }
 
+  /// Whether a reader that is behind has stopped reading. For a handler, this means that no command has started.
+  func isStalled(now: Instant) -> Bool { now.since(readAt) >= CatchUp.delay }
+
+  /// Records that a reader which had read everything has a new entry. Dropped entries do not count as read.
+  func didFallBehind(now: Instant) { readAt = now }
+
   /// Queues records, and drops the oldest ones if the reader is too slow.
   func append(_ records: SharedRecords, isLate: Bool, limit: Int, now: Instant) {
     let before: Int = unread
-    if count == 0, current == nil { readAt = now }
     if var run = runs[last], run.join(records) { runs[last] = run } else { last = runs.append(records) }
     if let number = intake?.didQueue(records) { numbers.append(number) }
     tally(records, 1)

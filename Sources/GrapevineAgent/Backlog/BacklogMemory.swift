@@ -4,7 +4,8 @@ import Grapevine
 import GrapevineBacklog
 import GrapevineRedis
 
-/// Lends the backlog the memory that Redis clients do not use, and then that of the kept messages.
+/// Lends the backlog the memory that neither Redis clients use nor the retained messages may need. Only readers
+/// that are making progress can also borrow from the retained messages.
 struct BacklogMemory: MemoryBorrower {
   let backlog: ReaderBacklog
   /// The agent's limit; nil without one.
@@ -16,10 +17,14 @@ struct BacklogMemory: MemoryBorrower {
 
   var isBorrowing: Bool { backlog.bytes > Self.least / 2 }
 
-  func borrow(from spare: Int?) -> Int {
+  func borrow(from spare: Int?, retention: Int) -> Int {
     guard let limit, let spare else { return backlog.fit(into: BacklogMeter.defaultLimit) }
     // Chosen here: an eighth stays free for the allocator and the program's code.
     let idle: Int = (redis?.spareMemory ?? 0) - limit / 8
-    return max(0, backlog.fit(into: spare + idle, least: Self.least) - idle)
+    let unclaimed: Int = max(0, spare - retention)
+    // The retained messages yield only what the backlog uses beyond this.
+    let free: Int = max(Self.least, unclaimed + idle)
+    let used: Int = backlog.fit(into: spare + idle, least: Self.least, withStalledInto: free)
+    return max(0, unclaimed + used - free)
   }
 }

@@ -90,23 +90,43 @@ final class ReaderBacklog: Sendable {
   ///
   /// In each group of losers, the readers that hold the most lose first. Each reader keeps a small share.
   ///
-  /// - Parameter least: The bytes of entries that stay in any case.
+  /// - Parameters:
+  ///   - least: The bytes of entries that stay in any case.
+  ///   - free: The memory beyond which stalled readers lose their entries, even if these fit into `memory`.
   @discardableResult
-  func fit(into memory: Int, least: Int = 0) -> Int {
+  func fit(into memory: Int, least: Int = 0, withStalledInto free: Int = .max) -> Int {
     state.withLock { state in
       let full: Int = state.behind.values.count {
         $0.intake == nil && ($0.missed > 0 || $0.heldBytes > Self.connectionBytes / 4)
       }
-      let room: Int = max(least, memory / 2, memory - full * Self.connectionBytes)
+      let connections: Int = full * Self.connectionBytes
+      shrinkStalled(of: state, to: free - connections, least: least)
+      let room: Int = max(least, memory / 2, memory - connections)
       let share: Int = room / 4 / max(1, state.behind.count)
-      for group in bytes > room ? state.losers(share: share, now: clock()) : [] {
-        while bytes > room,
-          let most = group.lazy.filter({ $0.cursor.heldBytes > $0.least }).map({ $0.cursor.heldBytes }).max()
-        {
-          for (cursor, least) in group { cursor.shrink(to: max(least, most - 1 - most / 64)) }
-        }
-      }
-      return bytes + full * Self.connectionBytes
+      for group in bytes > room ? state.losers(share: share, now: clock()) : [] { shrink(group, to: room) }
+      return bytes + connections
+    }
+  }
+
+  /// Drops entries of stalled readers until the backlog has released some bytes, or has only `least` bytes left.
+  func releaseStalled(_ count: Int, least: Int) {
+    state.withLock { shrinkStalled(of: $0, to: bytes - count, least: least) }
+  }
+
+  /// The stalled readers keep a quarter of `least` between them, so a reader of a quiet topic loses nothing.
+  private func shrinkStalled(of state: State, to room: Int, least: Int) {
+    guard bytes > max(least, room) else { return }
+    let now: Instant = clock()
+    let stalled: [BacklogCursor] = state.behind.values.filter { $0.isStalled(now: now) }
+    shrink(stalled.map { ($0, least / 4 / stalled.count) }, to: max(least, room))
+  }
+
+  /// Drops entries of the readers that hold the most, until the backlog fits or each reader holds its `least` bytes.
+  private func shrink(_ group: [(cursor: BacklogCursor, least: Int)], to room: Int) {
+    while bytes > room,
+      let most = group.lazy.filter({ $0.cursor.heldBytes > $0.least }).map({ $0.cursor.heldBytes }).max()
+    {
+      for (cursor, least) in group { cursor.shrink(to: max(least, most - 1 - most / 64)) }
     }
   }
 }
@@ -233,7 +253,7 @@ extension ReaderBacklog.State {
   /// Each keeps `least` bytes: its share, and unless it stands still, as much as a spared reader of its topics keeps in memory anyway.
   fileprivate func losers(share: Int, now: Instant) -> [[(cursor: BacklogCursor, least: Int)]] {
     let all: [BacklogCursor] = behind.values.sorted { $0.readAt < $1.readAt }
-    let still: Int = all.count { now.since($0.readAt) >= CatchUp.delay }
+    let still: Int = all.count { $0.isStalled(now: now) }
     // Chosen here: a reader that is catching up takes messages more often than every 50 ms.
     let waiting: Int = all.count { now.since($0.readAt) >= 50_000_000 }
     return [still, waiting / 2, waiting - 1, waiting, all.count].map { count in
@@ -284,7 +304,7 @@ extension ReaderBacklog.State {
       && samples.pay(interval: 5_000_000, burst: 199, now: now)
     for person in choosers where !isSample && person.intake == nil {
       person.skip(1)
-      wake(person)
+      wake(person, now: now)
     }
     guard
       isKept || isSample || audience?.listeners.isEmpty == false
@@ -316,12 +336,13 @@ extension ReaderBacklog.State {
   fileprivate mutating func queue(
     _ records: SharedRecords, at cursor: BacklogCursor, isLate: Bool, now: Instant
   ) {
-    if cursor.count == 0 { wake(cursor) }
+    if cursor.count == 0 { wake(cursor, now: now) }
     cursor.append(records, isLate: isLate, limit: limit, now: now)
   }
 
-  private mutating func wake(_ cursor: BacklogCursor) {
+  private mutating func wake(_ cursor: BacklogCursor, now: Instant) {
     let wasIdle: Bool = behind.updateValue(cursor, forKey: ObjectIdentifier(cursor)) == nil
+    if wasIdle { cursor.didFallBehind(now: now) }
     // A handler may have an idle thread beside a busy one.
     if wasIdle || cursor.intake != nil { woken.append(cursor) }
   }

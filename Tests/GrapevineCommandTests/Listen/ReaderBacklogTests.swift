@@ -1,9 +1,11 @@
 // Messages for listeners and commands that read at different paces.
 
+import Foundation
 import GrapevineBacklog
 import GrapevineConsole
 import GrapevineCore
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import Grapevine
@@ -230,6 +232,81 @@ struct ReaderBacklogTests {
     bench.send(1...600, topic: "c", length: 10_000, isLate: true)
     #expect(bench.backlog.fit(into: 9_000_000) <= 9_000_000 && bench.readsOnlyTheEnd(still, of: 400))
     #expect(bench.read(quiet) == texts(1...3) && bench.read(reading) == texts(1...600))
+  }
+
+  /// Returns the bytes by which the retained messages of an agent without tuples must shrink.
+  private func borrowed(by bench: Bench, memory: Int) -> Int {
+    let (spare, retention) = (AgentProfile(memory: memory, hasRedis: false).budget, memory / 2)
+    let lender = BacklogMemory(backlog: bench.backlog, limit: memory, redis: nil)
+    return max(0, lender.borrow(from: spare, retention: retention) - max(0, spare - retention))
+  }
+
+  @Test(arguments: [64 << 20, 128 << 20])
+  func `listeners and commands borrow from the retained messages only until they stall`(memory: Int) throws {
+    let bench = Bench()
+    let (listener, command, quiet) = (bench.listen("a"), try bench.handle("message:b"), bench.listen("c"))
+    let count = memory / 60_000
+    for topic in ["a", "b"] { bench.send(1...count, topic: topic, length: 10_000) }
+    bench.send(1...3, topic: "c")
+    bench.wait(seconds: 3)
+    #expect(borrowed(by: bench, memory: memory) > 8 << 20 && bench.backlog.unreadCount(of: command) == count)
+    bench.wait(seconds: 1)
+    #expect(borrowed(by: bench, memory: memory) == 0)
+    #expect(bench.readsOnlyTheEnd(listener, of: count) && bench.read(quiet) == texts(1...3))
+    let missed = bench.backlog.takeMissed(of: command)
+    #expect(missed > 0 && bench.read(command) == texts(missed + 1...count))
+  }
+
+  @Test func `a stalled listener of an agent without free memory borrows only for its connection`() {
+    let bench = Bench()
+    _ = bench.listen()
+    bench.send(1...1_000, length: 10_000)
+    bench.wait(seconds: 4)
+    #expect(borrowed(by: bench, memory: 32 << 20) <= 320 << 10)
+  }
+
+  @Test func `a stalled listener keeps its messages in free memory, until a reading listener needs it`() {
+    let bench = Bench()
+    let (stalled, reading) = (bench.listen("a"), bench.listen("b"))
+    bench.send(1...2_000, topic: "a", length: 10_000)
+    bench.wait(seconds: 60)
+    #expect(borrowed(by: bench, memory: 128 << 20) == 0 && bench.backlog.unreadCount(of: stalled) == 2_000)
+    bench.send(1...2_500, topic: "b", length: 10_000)
+    #expect(borrowed(by: bench, memory: 128 << 20) == 0)
+    #expect(bench.readsOnlyTheEnd(stalled, of: 2_000) && bench.read(reading) == texts(1...2_500))
+  }
+
+  @Test func `a listener that has lost its whole queue stays stalled until it reads`() {
+    let bench = Bench()
+    let listener = bench.listen()
+    bench.send(1...1, length: 12 << 20)
+    bench.wait(seconds: 4)
+    #expect(borrowed(by: bench, memory: 64 << 20) == 0 && bench.backlog.unreadCount(of: listener) == 0)
+    bench.send(2...2, length: 12 << 20)
+    #expect(borrowed(by: bench, memory: 64 << 20) == 0 && bench.read(listener) == ["missed 2"])
+    bench.wait(seconds: 60)
+    bench.send(3...3, length: 12 << 20)
+    #expect(borrowed(by: bench, memory: 64 << 20) > 0 && bench.read(listener) == ["3"])
+  }
+
+  @Test(arguments: [(40, false), (100, true)])
+  func `only stalled readers lose messages when the cgroup is nearly full`(used: Int, isFull: Bool) throws {
+    let root = try TemporaryDirectory()
+    for folder in ["proc/self", "sys/fs/cgroup"] {
+      try FileManager.default.createDirectory(atPath: root.file(folder), withIntermediateDirectories: true)
+    }
+    try root.write("0::/\n", to: "proc/self/cgroup")
+    let files = ["max": "\(128 << 20)", "current": "\(used << 20)", "stat": "active_file 0"]
+    for (name, text) in files { try root.write(text, to: "sys/fs/cgroup/memory." + name) }
+    let bench = Bench()
+    let (stalled, reading) = (bench.listen("a"), bench.listen("b"))
+    bench.send(1...1_000, topic: "a", length: 10_000)
+    bench.wait(seconds: 4)
+    bench.send(1...2_000, topic: "b", length: 10_000)
+    let watch = MemoryWatch(groups: ControlGroup.limiting(root: root.path))
+    #expect(withExtendedLifetime(root) { watch.readAllowance(releasingFrom: bench.backlog) } != nil)
+    #expect(isFull ? bench.readsOnlyTheEnd(stalled, of: 1_000) : bench.read(stalled) == texts(1...1_000))
+    #expect(bench.read(reading) == texts(1...2_000))
   }
 
   @Test func `a slower reader keeps the messages that stay in memory for a faster one`() {
