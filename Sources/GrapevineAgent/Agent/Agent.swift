@@ -84,7 +84,7 @@ actor Agent {
       let node: GossipNode = try await makeNode(setup.configuration)
       self.node = node
       reachable.withLock { $0 = node }
-      let listeners = await Listeners(node, handlers, kept: keptTopics())
+      let listeners = await Listeners(node, handlers, kept: keptTopics(of: node))
       self.listeners = listeners
       try await listeners.setTopics(options.topics)
       try await setHandlers(options)
@@ -144,9 +144,11 @@ actor Agent {
     }
   }
 
-  private func keptTopics() -> KeptTopics? {
+  private func keptTopics(of node: GossipNode) -> KeptTopics? {
     options.node.dataDirectory.map {
-      KeptTopics(directory: $0) { [log, loop] text in Task(executorPreference: loop) { log.complain(text) } }
+      KeptTopics(directory: $0, executor: node.executor) { [log, loop] text in
+        Task(executorPreference: loop) { log.complain(text) }
+      }
     }
   }
 

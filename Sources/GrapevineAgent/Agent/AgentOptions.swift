@@ -101,8 +101,8 @@ struct AgentOptions: Sendable {
     for handler in arguments.list("--on") { handlers.append(try HandlerOption(handler)) }
     handlerLimits = HandlerLimits(arguments)
     if arguments.has("--log-level") { logLevel = LogLevel(name: arguments.text("--log-level")) }
-    // An agent may have as many topics as its options name; the node's own limit is meant for programs.
-    core.order.topics = max(core.order.topics, topics.count + handlers.count)
+    // The highest valid limit. After a restart, the topics of earlier listeners must leave room for new listeners.
+    core.order.topics = 65_536
     node = .init(
       bind: InterfaceAddress.supported(InterfaceAddress.replaced(in: arguments.text("--bind"))), core: core)
     interface = InterfaceAddress.interface(in: arguments.text("--bind"))

@@ -30,23 +30,23 @@ final class Listeners: DeliveryObserver {
   }
 
   /// Subscribes for the listeners of the last run. Call it before the node joins.
-  func resubscribe() async {
-    guard let kept else { return }
+  func resubscribe() async { await resubscribe(kept?.earlier ?? [], on: node) }
+
+  private func resubscribe(_ topics: [String], on node: isolated GossipNode) {
     // Beyond the limit of topics, a returning listener gets the error itself.
-    for topic in kept.earlier where (try? await subscriptions.add([topic], to: node)) != nil {
-      carried.withLock { $0.append(topic) }
-    }
+    let subscribed: [String] = topics.filter { (try? subscriptions.add([$0], to: node)) != nil }
+    carried.withLock { $0 = subscribed }
   }
 
-  /// Notes that the agent has joined.
+  /// Notes that the agent has joined. Call it once.
   func didJoin() {
     joining.didJoin()
+    guard let kept, !kept.earlier.isEmpty else { return }
+    kept.didJoin()
     let topics: [String] = carried.withLock { exchange(&$0, with: []) }
-    guard !topics.isEmpty else { return }
-    Task(executorPreference: node.executor) { [subscriptions, node, kept] in
-      _ = await Task.pause(for: .nanoseconds(KeptTopics.grace))
+    Task(executorPreference: node.executor) { [subscriptions, node] in
+      _ = await Task.pause(for: .nanoseconds(kept.grace))
       await subscriptions.remove(topics, from: node)
-      kept?.store()
     }
   }
 
