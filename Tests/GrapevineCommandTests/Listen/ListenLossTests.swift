@@ -143,6 +143,58 @@ struct ListenLossTests {
     #expect(try (0..<3).map { _ in try again.next()["payload"]?.text } == ["away", "away", "new"])
   }
 
+  @Test func `listeners of 2,000 topics get their messages after two restarts in a row`() throws {
+    let agents = try Agents()
+    let groups = (0..<40).map { group in (0..<50).map { "room/\(group * 50 + $0)" } }
+    func listen(_ topics: [String], from: String) throws -> SocketListener {
+      try SocketListener("listen from=\(from) topic=" + topics.joined(separator: " topic="), at: agents.path)
+    }
+    // The listeners end just before their agent stops, and are not back before it stops again.
+    _ = try groups.map { try listen($0, from: "now") }
+    try agents.restart {}
+    try agents.restart {
+      for topics in groups { try agents.broadcast("away", topic: topics[0]) }
+      try agents.broadcast("last")
+    }
+    try agents.awaitDelivery(of: "last")
+    for topics in groups {
+      try #require(try listen(topics, from: "start").next()["topic"]?.text == topics[0])
+    }
+  }
+
+  @Test func `a listener that stops reading leaves the retained messages to an absent member`() throws {
+    let directory = try TemporaryDirectory()
+    let (first, second) = (directory.file("a"), directory.file("b"))
+    let sender = try WatchedAgent(["--memory", "64MiB"], control: first)
+    try #require(sender.connects())
+    let receiver = try WatchedAgent(join: try sender.address(), control: second)
+    try #require(receiver.connects())
+    func send(_ count: Int, topic: String) throws {
+      let value = [UInt8](repeating: 120, count: 50_000)
+      for _ in 0..<count {
+        let connection = try ControlConnection(
+          path: first, request: "broadcast 50000 topic=\(topic)", value: value)
+        try #require(try connection.next(within: 120_000)?.starts(with: #"{"end":true"#.utf8) == true)
+      }
+    }
+    let stalled = try SocketListener("listen topic=unread", at: first)
+    try send(640, topic: "unread")
+    let reading = try SocketListener("listen topic=news from=start", at: second)
+    // The agent has no signal for a stalled listener, which it recognizes after 4 s.
+    Thread.sleep(forTimeInterval: 4)
+    receiver.freeze()
+    try #require(sender.wait { $0.contains { $0["event"]?.text == "neighbourDown" } })
+    try send(480, topic: "news")
+    receiver.signal(SIGCONT)
+    var delivered = 0
+    while delivered < 480 {
+      let line = try reading.next()
+      try #require(line["event"]?.text == "delivery" || line["reason"]?.text == "earlier", "\(line)")
+      if line["event"]?.text == "delivery" { delivered += 1 }
+    }
+    withExtendedLifetime(stalled) {}
+  }
+
   @Test func `the command reconnects, and runs its command for what the agent has fetched`() throws {
     let agents = try Agents(["--topic", "news"])
     let listener = try RunningProgram([
