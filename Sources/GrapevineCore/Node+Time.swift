@@ -85,6 +85,7 @@ extension Node {
       agenda |= .control
     }
     if transfers.hasFragments(slot) || history.uploads.ready.contains(slot) { agenda |= .fragments }
-    return links[slot].admit(agenda, now: now)
+    return links[slot].admit(
+      agenda, isFragmentFirst: agenda.has(.fragments) && isFragmentFirst(slot), now: now)
   }
 }

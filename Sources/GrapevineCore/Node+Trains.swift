@@ -23,7 +23,10 @@ extension Node {
     else { return false }
     var writer: Writer = beginFrame(slot, length: links[slot].longFrame, in: effects)
     var count: Int = 0
-    if agenda.has(.messages), !agenda.has(.fragments) || !links[slot].sent.isFragmentOverdue {
+    if agenda.has(.fragments), isFragmentFirst(slot) {
+      while writeFragment(slot, to: &writer, now: now) { count += 1 }
+    }
+    if agenda.has(.messages), count == 0 {
       count = writeMessages(slot, isLong: true, to: &writer, now: now)
     }
     while agenda.has(.fragments), writeFragment(slot, to: &writer, now: now) { count += 1 }

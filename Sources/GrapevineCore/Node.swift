@@ -333,12 +333,14 @@ extension Node {
     var hasProbe = agenda.has(.control) && writeControl(slot, to: &writer, now: now)
     var isRequest = false
     if agenda.has(.digest) {
-      isRequest = broadcasts.writeRequests(slot, to: &writer, links, now: now, counters: &counters)
+      isRequest = broadcasts.writeRequests(slot, to: &writer, links, now: now, counters: &counters) {
+        order.room(from: $0, wasRefused: $1)
+      }
       broadcasts.writeDigest(slot, to: &writer, links, now: now)
     }
     var elicits = hasProbe || isRequest
     var hasFragment: Bool =
-      agenda.has(.fragments) && links[slot].sent.isFragmentOverdue
+      agenda.has(.fragments) && isFragmentFirst(slot)
       && writeFragment(slot, to: &writer, now: now)
     // Whether it holds tuples, or a part of a message that exceeds a datagram.
     var isBulky = false
@@ -378,6 +380,16 @@ extension Node {
     if isBulky { compression.compress(slot, &writer, counters: &counters) }
     finishFrame(slot, &writer, eliciting: elicits, hasProbe: hasProbe, now: now, into: &effects)
     return true
+  }
+
+  /// Whether a link's next frame carries a waiting fragment rather than messages.
+  ///
+  /// Messages normally go first. But a neighbour that catches up learns of a large message before it requests the messages that
+  /// follow, so the fragments that it requests are the older data. They get three frames in four.
+  func isFragmentFirst(_ slot: Int) -> Bool {
+    links[slot].sent.isFragmentOverdue
+      || broadcasts.pushes.hasRepairs(slot) && transfers.hasRequests(slot)
+        && !links[slot].sent.nextNumber.isMultiple(of: 4)
   }
 
   /// Writes a fragment of a large message or a piece of history, and returns whether there was one that fitted.

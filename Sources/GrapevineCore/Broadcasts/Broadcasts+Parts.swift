@@ -82,8 +82,8 @@ extension Broadcasts {
 
 // `Recovery`.
 extension Broadcasts {
-  func didDefer(_ run: borrowing GossipRun) {
-    recovery.didDefer(run, streams)
+  func didDefer(_ run: borrowing GossipRun, byApplication: Bool) {
+    recovery.didDefer(run, byApplication: byApplication, streams)
   }
 }
 

@@ -26,7 +26,7 @@ extension Node {
           if order.held.count > 0 { letFollow(run, into: &effects) }
         } else {
           counters.deferred &+= 1
-          if !effects.deliveries.accepts(payload.count) { broadcasts.didDefer(run) }
+          broadcasts.didDefer(run, byApplication: !effects.deliveries.accepts(payload.count))
         }
       }
       run.sequence &+= 1

@@ -154,7 +154,7 @@ extension Node {
   ) -> Bool {
     let source = MessageSource(
       name: (run.header.origin, run.sequence), level: run.header.level, hops: run.hops,
-      arrival: run.arrival)
+      arrival: run.arrival, isRequested: run.sequence <= broadcasts.recovery[run.place].lastRequest.through)
     guard let message = order.read(payload, source) else {
       counters.droppedInvalid &+= 1
       return true

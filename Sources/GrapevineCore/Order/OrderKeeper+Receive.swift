@@ -6,6 +6,8 @@ struct MessageSource {
   var level: DeliveryLevel
   var hops: UInt8
   var arrival: Arrival
+  /// Whether this node's last request for the sender's messages reached as far as this message.
+  var isRequested: Bool = false
 }
 
 extension OrderKeeper {
@@ -41,7 +43,7 @@ extension OrderKeeper {
       // A large message that waits only for its own content may use all room.
       if limits.defersForRepairs, awaited != Self.content(of: source.name),
         leavesNoRoom(
-          source.name, awaiting: awaited, length: bytes.count, longBytes: isLong ? message.body.count : nil,
+          source, awaiting: awaited, length: bytes.count, longBytes: isLong ? message.body.count : nil,
           streams)
       {
         return false
@@ -76,17 +78,19 @@ extension OrderKeeper {
 
   /// Whether a message would take room from earlier ones that are on their way.
   ///
-  /// Chosen here: messages behind a missing one of their sender get half of the buffer, and the others all but a sixteenth. The
-  /// first 64 short ones behind the hole get nearly as much: a sender that all others wait for would else advance by one loss a round trip.
+  /// Messages behind a missing message of their sender may fill half of the buffer, and the others all but a sixteenth. Requested
+  /// messages, and the first 64 small messages behind the hole, may fill nearly as much. Otherwise each lost datagram would cost the
+  /// rest of an answer, and a sender that all others wait for would advance by one loss per round trip.
   @inline(never)
   private mutating func leavesNoRoom(
-    _ name: MessageName, awaiting awaited: MessageName, length: Int, longBytes: Int?,
+    _ source: MessageSource, awaiting awaited: MessageName, length: Int, longBytes: Int?,
     _ streams: borrowing StreamTable
   ) -> Bool {
+    let name: MessageName = source.name
     let content = HoldSize(messages: held.count + 1, bytes: held.bytesHeld + length)
     let next: MessageName = (name.origin, streams.floor(of: name.origin) &+ 1)
-    let isNear: Bool = longBytes == nil && name.sequence <= next.sequence &+ 64
-    let sixteenths: Int = name.sequence <= next.sequence ? 15 : isNear ? 14 : 8
+    let isNear: Bool = source.isRequested || longBytes == nil && name.sequence <= next.sequence &+ 64
+    let sixteenths: Int = name.sequence <= next.sequence ? 15 : isNear ? Self.requestedShare : 8
     guard
       !limits.fits(
         content, longBytes: longBytes.map { $0 + contents.longBytes }, sixteenths: sixteenths, held.size),
@@ -98,6 +102,30 @@ extension OrderKeeper {
     guard name != next || Self.isKnown(awaited, streams) else { return false }
     return held.ready != nil || isComing(held[oldest].awaited, streams)
       || (name == next ? isComing(awaited, streams) : streams.isShown(next))
+  }
+
+  /// The sixteenths of the buffer that requested messages may fill.
+  private static var requestedShare: Int { 14 }
+
+  /// Returns how many messages of a sender are worth requesting, from its first missing message on; at least one.
+  ///
+  /// If an earlier message of the sender is held, or the buffer has refused this message, the following messages will probably
+  /// have to wait too. Messages that do not fit would cross the link in vain, and delay what the held messages wait for.
+  func room(from next: MessageName, wasRefused: Bool) -> UInt64 {
+    var looks: UInt64 = 0
+    guard limits.defersForRepairs, held.count > 0, wasRefused || held.last(before: next, looks: &looks) != nil
+    else { return .max }
+    // Assumes that further messages are as large as the held messages on average.
+    func fits(_ more: Int) -> Bool {
+      func grown(_ bytes: Int) -> Int { bytes + bytes / held.count * more }
+      return limits.fits(
+        HoldSize(messages: held.count + more, bytes: grown(held.bytesHeld)),
+        longBytes: grown(contents.longBytes),
+        sixteenths: Self.requestedShare, held.size)
+    }
+    var count: Int = 1 << 20
+    while count > 1, !fits(count) { count /= 2 }
+    return UInt64(count)
   }
 
   /// Whether a message is for the application.

@@ -25,6 +25,9 @@ struct Routes {
 
   func endpoint(_ slot: Int) -> Endpoint { table[slot].endpoint }
 
+  /// Returns the process instance at the other end of a link.
+  func peer(_ slot: Int) -> UInt64 { table[slot].peer }
+
   func isLinked(to run: UInt64) -> Bool { up.contains { table[$0].peer == run } }
 
   func upSince(_ slot: Int) -> Instant { table[slot].upSince }

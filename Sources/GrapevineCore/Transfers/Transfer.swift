@@ -228,9 +228,10 @@ final class Transfer {
     return isOwn ? !isHandedOver : phase != .complete || isHeldBack
   }
 
-  /// Whether it began before another; of two that began together, whether it has the lower number.
+  /// Whether its message was sent before that of another transfer.
   func isOlder(than other: Transfer) -> Bool {
-    (startedAt, head.number) < (other.startedAt, other.head.number)
+    head.origin == other.head.origin
+      ? Int32(bitPattern: head.number &- other.head.number) < 0 : sentAt.isBefore(other.sentAt)
   }
 
   /// Whether an announcement restarts it: its fragments were forged, or arrived much too early.

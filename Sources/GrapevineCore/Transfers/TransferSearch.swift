@@ -6,7 +6,11 @@ struct TransferSearch {
   var turns: Retry = Retry()
   /// Slots that were asked since anything was received.
   var tried: SlotSet = []
-  /// Whether a link has ended to a neighbour that had more of it. The other neighbours' answers do not speak for that one.
+  /// When the current measurement of the parent's rate began, and how many fragments had arrived by then.
+  var sample: (at: Instant, received: Int)?
+  /// Whether a slow parent was stopped, and the new parent has not been asked for the rest yet. No rate is measured meanwhile.
+  var isSwitching: Bool = false
+  /// Whether a link has ended to a neighbour that had more of it.
   private(set) var hasLostSource: Bool = false
   /// Whether such a neighbour had all of it.
   private(set) var hasLostHolder: Bool = false

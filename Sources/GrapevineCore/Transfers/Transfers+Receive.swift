@@ -140,6 +140,10 @@ extension Transfers {
     }
     if transfer.parent == nil { transfer.parent = slot }
     take(transfer, store, index, source: UInt8(truncatingIfNeeded: slot), routes)
+    if transfer.search.sample == nil, transfer.parent == slot, !transfer.search.isSwitching {
+      transfer.search.sample = (now, store.count)
+      schedule(transfer, at: sampleEnd(of: transfer, routes))
+    }
     if index > transfer.highest { transfer.highest = index }
     (transfer.lastNew, progressAt) = (now, now)
     if transfer.search.turns.count > 0 { (transfer.search.turns, transfer.search.tried) = (Retry(), []) }
@@ -271,7 +275,12 @@ extension Transfers {
       oweHave(transfer, bit, routes)
     }
     let place = place(of: head.origin, head.number)
-    if isPaid, let place { forgetWants(slot, of: place) }
+    if isPaid, let place {
+      // The request replaces earlier requests as far as it reaches. A request for holes leaves the later fragments queued.
+      var (ahead, reach): (Cursor, UInt64) = (cursor, 0)
+      for _ in 0..<2 * count { reach += try ahead.readVariable(in: 0...UInt64(UInt32.max)) }
+      forgetWants(slot, of: place, below: UInt32(clamping: reach))
+    }
     let wants = self.wants ?? WantTable(slots: slots)
     if place != nil { self.wants = wants }
     var position: UInt64 = 0
@@ -285,7 +294,9 @@ extension Transfers {
         place: UInt32(place), next: UInt32(truncatingIfNeeded: first),
         end: UInt32(truncatingIfNeeded: position))
       // The oldest transfer first, so that later ones cannot keep it waiting.
-      wants.ranges.insert(range, on: slot) { places[Int($0.place)].map(transfer.isOlder) ?? true }
+      wants.ranges.insert(range, on: slot) {
+        $0.place == range.place ? $0.next > range.next : places[Int($0.place)].map(transfer.isOlder) ?? true
+      }
     }
     if let place, isPaid { markReady(place, on: bit, routes) }
   }

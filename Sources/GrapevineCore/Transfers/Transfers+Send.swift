@@ -6,7 +6,7 @@ enum TransferHave {
   static let asks: UInt8 = 1
   /// The sender has dropped the message.
   static let isGone: UInt8 = 2
-  /// The sender has pushed all of it on this link.
+  /// The sender has sent all of it on this link, including the requested fragments.
   static let isPushed: UInt8 = 4
   /// Another neighbour of the sender has all of it, and the sender is fetching it.
   static let isExpected: UInt8 = 8
@@ -24,8 +24,12 @@ extension Transfers {
   /// Whether fragments may be pending on a link.
   @inline(__always)
   func hasFragments(_ slot: Int) -> Bool {
-    !occupied.isEmpty && (!peers[slot].ready.isEmpty || wants?.ranges.isEmpty(slot) == false)
+    !occupied.isEmpty && (!peers[slot].ready.isEmpty || hasRequests(slot))
   }
+
+  /// Whether a neighbour has requested fragments that were not sent yet.
+  @inline(__always)
+  func hasRequests(_ slot: Int) -> Bool { wants?.ranges.isEmpty(slot) == false }
 
   /// Writes the pending control messages of a link, as many as fit.
   ///
@@ -52,7 +56,11 @@ extension Transfers {
         let expected: UInt8 =
           transfer.isAwaited && !(transfer.satisfied - transfer.gone - SlotSet(slot)).isEmpty
           ? TransferHave.isExpected : 0
-        let isPushed = Int(transfer.links[slot].cursor) == transfer.count && transfer.phase == .complete
+        // The neighbour would otherwise take requested fragments that are still on their way for lost, and request them again.
+        let isServing: Bool =
+          wants?.ranges.contains(on: slot) { Int($0.place) == place && $0.next < $0.end } ?? false
+        let isPushed: Bool =
+          Int(transfer.links[slot].cursor) == transfer.count && transfer.phase == .complete && !isServing
         writer.write(
           (asks ? TransferHave.asks : 0)
             | (transfer.phase == .ended && !transfer.wasUnannounced ? TransferHave.isGone : 0)

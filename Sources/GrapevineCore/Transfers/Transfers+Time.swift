@@ -23,7 +23,7 @@ extension Transfers {
   }
 
   /// Time that a question for holes has before it is asked again.
-  private func questionTime(_ transfer: Transfer, _ routes: Routes) -> Nanoseconds {
+  func questionTime(_ transfer: Transfer, _ routes: Routes) -> Nanoseconds {
     transfer.parent.map { routes.path($0).answerTime } ?? RoundTrip.leastTimeout
   }
 
@@ -115,7 +115,9 @@ extension Transfers {
     }
     let giveUpAt: Instant = nextVerdict(on: transfer, routes, now: now)
     guard !isComplete else { return schedule(transfer, at: giveUpAt) }
-    let stallAt = transfer.lastNew + stallTime(transfer, routes)
+    leaveSlowSource(of: transfer, routes, now: now)
+    let servedAt: Instant = lastService(of: transfer)
+    let stallAt = servedAt + stallTime(transfer, routes)
     let hasLostParent = transfer.parent == nil && transfer.received > 0
     if now >= stallAt || hasLostParent && now >= transfer.askAt {
       seek(transfer, routes, now: now)
@@ -124,11 +126,9 @@ extension Transfers {
       if transfer.isAwaited {
         ask(routes.up - transfer.gone - transfer.satisfied - asked, about: transfer, routes)
       }
-      // Without a budget, a turn that has begun has its time.
-      let turnEnd: Instant = max(now + stallTime(transfer, routes), transfer.askAt)
-      return schedule(transfer, at: transfer.search.patience.hasBudget ? min(giveUpAt, turnEnd) : turnEnd)
+      return schedule(transfer, at: min(giveUpAt, max(now + stallTime(transfer, routes), transfer.askAt)))
     }
-    var next = min(stallAt, giveUpAt)
+    var next = min(stallAt, giveUpAt, sampleEnd(of: transfer, routes))
     // Fragments of a block do not count as missing while its parity may still arrive.
     let highest = transfer.highest
     let passed =
@@ -136,7 +136,7 @@ extension Transfers {
       ? transfer.count
       : transfer.hasParity ? highest / ErasureCode.blockLength * ErasureCode.blockLength : highest
     // Fragments behind the last one that arrived may still be on their way.
-    let quietAt = transfer.lastNew + 2 * questionTime(transfer, routes)
+    let quietAt = servedAt + 2 * questionTime(transfer, routes)
     let isQuiet = transfer.received > 0 && now >= quietAt
     if transfer.floor < passed || isQuiet, let parent = transfer.parent {
       if now >= transfer.askAt {
@@ -159,46 +159,6 @@ extension Transfers {
       guard other.startedAt < transfer.lastNew + patience else { continue }
       transfer.queuedAt = max(transfer.queuedAt, other.lastNew)
     }
-  }
-
-  /// Asks a neighbour for all that is missing up to `end`.
-  private mutating func ask(_ transfer: Transfer, _ slot: Int, end: Int, _ routes: Routes, now: Instant) {
-    transfer.wantEnd = end
-    transfer.askAt = now + questionTime(transfer, routes)
-    transfer.control.queueWant(on: slot)
-    markControl(transfer, on: SlotSet(slot), routes)
-  }
-
-  /// Turns to another neighbour: one that has all of it, or else the most; of those that report nothing, any in turn.
-  mutating func seek(_ transfer: Transfer, _ routes: Routes, now: Instant) {
-    var choices = routes.up - transfer.gone - transfer.search.tried
-    if let parent = transfer.parent, !(choices - SlotSet(parent)).isEmpty {
-      choices.remove(parent)
-    }
-    if choices.isEmpty {
-      transfer.search.tried = []
-      choices = routes.up - transfer.gone
-    }
-    // Far neighbours are the last choice: their fragments cross an ocean, and near members may be asking them too.
-    for slot in choices - routes.quiet where transfer.links[slot].held > 0 {
-      choices = choices - routes.quiet
-    }
-    var best: Int?
-    var most: UInt32 = 0
-    for slot in choices {
-      let held = transfer.links[slot].held
-      if best == nil || held > most { (best, most) = (slot, held) }
-    }
-    transfer.search.turns.fail()
-    guard let best else {
-      transfer.askAt = now + 250_000_000
-      return
-    }
-    transfer.parent = best
-    transfer.search.tried.insert(best)
-    transfer.told.sixteenths = 0
-    transfer.isPushed = false
-    ask(transfer, best, end: transfer.count, routes, now: now)
   }
 }
 

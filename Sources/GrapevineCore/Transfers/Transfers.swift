@@ -19,6 +19,7 @@ struct TransferPeer: BitwiseCopyable {
   var askedAt = Instant()
   /// Questions that the other end may ask.
   var questions = LeakyBucket()
+  var rate = SourceRate()
 }
 
 /// Consecutive fragments that a neighbour asked for.
@@ -437,7 +438,11 @@ extension Transfers {
   }
 
   /// Forgets a link's requests for a transfer.
-  func forgetWants(_ slot: Int, of place: Int) {
-    wants?.ranges.removeAll(on: slot) { Int($0.place) == place }
+  func forgetWants(_ slot: Int, of place: Int, below end: UInt32 = .max) {
+    wants?.ranges.replaceAll(on: slot) { range in
+      guard Int(range.place) == place else { return range }
+      return range.end > end
+        ? WantedRange(place: range.place, next: max(range.next, end), end: range.end) : nil
+    }
   }
 }

@@ -5,8 +5,12 @@ extension Broadcasts {
   static var requestRoom: Int { 1 + DigestEntry.headLimit + 4 * DigestEntry.rangeLimit }
 
   /// Writes the requests due on a link, as many as fit, and returns whether there were any.
+  ///
+  /// - Parameter holdRoom: Returns how many messages the hold-back buffer can accept, from a stream's first missing message on.
+  ///   Its second argument says whether that message has already arrived once and was refused.
   mutating func writeRequests(
-    _ slot: Int, to writer: inout Writer, _ links: borrowing Links, now: Instant, counters: inout Counters
+    _ slot: Int, to writer: inout Writer, _ links: borrowing Links, now: Instant, counters: inout Counters,
+    holdRoom: (MessageName, Bool) -> UInt64 = { _, _ in .max }
   ) -> Bool {
     let start = writer.count
     if recovery.polls.pending.contains(slot) { writePolls(slot, to: &writer) }
@@ -17,7 +21,10 @@ extension Broadcasts {
       let (after, repeated): (UInt64, UInt64?) = recovery.takeRequest(place, streams)
       let room =
         recovery.hasHolder(place, store, streams, links) ? roomForMissing(of: place, links, now: now) : .max
-      let limit = min(room, tree.requestLimit(place, store, streams, links))
+      let next: MessageName = (streams[place].origin, streams[place].floor &+ 1)
+      let limit = min(
+        room, holdRoom(next, recovery[place].refused == next.sequence),
+        tree.requestLimit(place, store, streams, links))
       let asksBytes = !partials.isEmpty && links[slot].slicedLimit > 0
       let end: UInt64 = repeated ?? streams[place].knownHigh
       // A message beyond the room would be deferred again, and the next request would wait for the timeout of this one.

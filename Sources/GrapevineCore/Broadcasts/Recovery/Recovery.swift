@@ -19,6 +19,8 @@ struct Recovery: ~Copyable {
     /// Whether the application had no room for the first missing message. The next room is then kept for that one: later ones
     /// would use it up each time, and neighbours would stop waiting for a member whose floor stands still.
     var isNextDeferred: Bool = false
+    /// The number of the last message that was refused while it was the first missing message.
+    var refused: UInt64 = 0
     /// The slot to which the last request was sent, and the number of consecutive failed requests.
     var requestSlot: UInt8 = 0
     var requests = Retry()
@@ -176,9 +178,13 @@ extension Recovery {
       links[slot].path.roundTrip.reordering)
   }
 
-  /// Records that the application had no room for the next message of a run.
-  func didDefer(_ run: borrowing GossipRun, _ streams: borrowing StreamTable) {
+  /// Records that the application, or else the hold-back buffer, had no room for the next message of a run.
+  func didDefer(_ run: borrowing GossipRun, byApplication: Bool, _ streams: borrowing StreamTable) {
     guard run.header.level == .reliable, run.sequence == streams[run.place].floor &+ 1 else { return }
+    guard byApplication else {
+      searches[run.place].refused = run.sequence
+      return
+    }
     (searches[run.place].isNextDeferred, searches[run.place].skips) = (
       true, min(1, searches[run.place].skips)
     )

@@ -59,7 +59,8 @@ extension Broadcasts {
     let (free, stream) = (store.log.free, store[place])
     let size =
       stream.needed > 0
-      ? UInt64(stream.neededBytes / stream.needed) + 1 : UInt64(links.configuration.payloadLimit)
+      ? UInt64(stream.neededBytes / stream.needed) + 1
+      : max(store.log.meanSize, UInt64(links.configuration.payloadLimit))
     func room(_ free: UInt64, of all: UInt64, used: UInt64) -> UInt64 {
       min((2 * free - min(2 * free, used)) / 3, free - min(free, all / 8))
     }

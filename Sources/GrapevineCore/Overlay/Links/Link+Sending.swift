@@ -43,16 +43,16 @@ extension Link {
 
   /// Returns the part of an agenda that may be sent now, and sets `resumeAt` for payload that waits for pacing.
   ///
-  /// Fragments leave an eighth of the window to messages.
+  /// Fragments leave an eighth of the window to messages, unless it is their turn to go first.
   @inline(__always)
-  mutating func admit(_ agenda: Agenda, now: Instant) -> Agenda {
+  mutating func admit(_ agenda: Agenda, isFragmentFirst: Bool = false, now: Instant) -> Agenda {
     resumeAt = .never
     guard agenda.has(.payload) else { return agenda }
     guard path.room > 0, sent.hasRoom(on: path) else { return agenda - .payload }
     let hasShare =
       path.inFlight < path.windowSize - path.windowSize / 8
       && sent.hasRoom(extra: -sent.inFlight / 8, on: path)
-    let allowed = hasShare || sent.isFragmentOverdue ? agenda : agenda - .fragments
+    let allowed = hasShare || isFragmentFirst ? agenda : agenda - .fragments
     guard allowed.has(.payload), !path.isPaced(now: now) else { return allowed }
     resumeAt = path.resumesAt
     return agenda - .payload

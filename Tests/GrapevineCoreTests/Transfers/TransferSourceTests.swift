@@ -1,0 +1,97 @@
+// From which neighbour, and in which order, a member fetches large messages.
+
+import Testing
+
+@testable import GrapevineCore
+
+struct TransferSourceTests {
+  private let world = World()
+
+  /// Limits the datagrams with payload that meet a condition to a rate.
+  private func limit(bytesPerSecond rate: UInt64, where isLimited: @escaping (Packet) -> Bool) {
+    var next = world.now
+    world.isLost = { [unowned world] packet in
+      guard isLimited(packet), packet.bytes.count > 300 else { return false }
+      guard next < world.now + 100 * World.millisecond else { return true }
+      next = max(next, world.now) + UInt64(packet.bytes.count) * World.second / rate
+      return false
+    }
+  }
+
+  /// Runs until a condition holds, while datagrams to a member pass a link with a rate and a queue of 100 ms.
+  private func run(_ milliseconds: UInt64, to member: Member, rate: UInt64, until isDone: () -> Bool) -> Bool
+  {
+    var queue: [(leavesAt: Instant, packet: Packet)] = []
+    world.isLost = { [unowned world] packet in
+      guard packet.destination == member.endpoint else { return false }
+      let start = max(queue.last?.leavesAt ?? world.now, world.now)
+      if start < world.now + 100 * World.millisecond {
+        queue.append((start + UInt64(packet.bytes.count) * World.second / rate, packet))
+      }
+      return true
+    }
+    return world.run(milliseconds) {
+      while let (time, packet) = queue.first, time <= world.now {
+        queue.removeFirst()
+        world.inject(packet.bytes, into: member, from: packet.source)
+      }
+      return isDone()
+    }
+  }
+
+  @Test func `a large message leaves a slow parent for a neighbour that has all of it`() throws {
+    let members = try world.cluster(4, configuration: World.roomy)
+    let (reader, bytes) = (members[3], World.bytes(1_000_000))
+    for _ in 0..<3 {
+      world.sent.removeAll()
+      try world.broadcast(large: bytes, from: members[0])
+      world.run(2_000)
+    }
+    let parent = try #require(world.sent.last { $0.destination == reader.endpoint && $0.bytes.count > 1_000 })
+    limit(bytesPerSecond: 100_000) { $0.source == parent.source && $0.destination == reader.endpoint }
+    for count in 4...6 {
+      try world.broadcast(large: bytes, from: members[0])
+      // The parent would need ten seconds.
+      #expect(world.run(2_000) { reader.deliveries.count == count })
+      world.run(2_000)
+    }
+  }
+
+  @Test func `a member whose own link is slow receives a large message about once`() throws {
+    let members = try world.cluster(4, configuration: World.roomy)
+    try world.talk(8, among: members)
+    let (reader, before) = (members[3], members[3].deliveries.count)
+    world.throttle(reader, bytesPerSecond: 200_000)
+    try world.broadcast(large: World.bytes(1_000_000), from: members[0])
+    #expect(world.run(7_000) { reader.deliveries.count > before })
+    #expect(reader.wasted(of: 1_000_000) < 0.15)
+  }
+
+  /// The ordered backlog has 1.6 MB of small messages, and the hold-back buffer takes 0.5 MB of them.
+  @Test(arguments: [MessageOrder.causal, .unordered])
+  func `a backlog of mixed sizes crosses a slow link once, oldest first`(order: MessageOrder) throws {
+    var configuration = World.tuples.keeping(32 << 20)
+    (configuration.logBytes, configuration.sequenceWindow) = (1 << 17, 1_024)
+    let members = try world.cluster(4, configuration: configuration)
+    world.run(6_000)
+    let (reader, rate) = (members[3], 400_000)
+    world.isolate(reader)
+    var bytes = 0
+    for step in 0..<800 {
+      let length = step % 40 == 0 ? 100_000 : 2_000
+      try world.broadcast(bytes: [UInt8](repeating: 1, count: length), from: members[0], order: order)
+      bytes += length
+      world.run(25)
+      world.sent.removeAll()
+    }
+    world.isLost = { $0.destination == reader.endpoint && $0.bytes.count > 500 }
+    try #require(world.run(30_000) { reader.node.neighbourCount > 0 })
+    let before = reader.counters.bytesReceived
+    #expect(
+      run(UInt64(1_500 * bytes / rate), to: reader, rate: UInt64(rate)) { reader.deliveries.count == 800 })
+    #expect(reader.gaps.isEmpty && reader.orderGaps.isEmpty)
+    #expect(Int(reader.counters.bytesReceived - before) < bytes * 13 / 10)
+    // The oldest large message does not wait until the small messages have passed.
+    #expect(try #require(reader.deliveries.firstIndex { $0.payload.count > 2_000 }) < 400)
+  }
+}
