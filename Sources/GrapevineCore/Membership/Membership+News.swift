@@ -53,18 +53,7 @@ extension Membership {
     }
     guard isOpen, isAnnounced, let place = found else { return false }
     let entry = table[place]
-    if place == MemberTable.own {
-      if verdict.status == .failed, verdict.accuser != Verdict.nobody, !hasLeft, !sync.isNewcomer,
-        doubt.learnOfFailure(of: verdict.incarnation, present: entry.incarnation)
-      {
-        effects.add(Notice(.declaredFailed))
-      }
-      guard !rules.signs else { return onClaim(ofOwn: verdict.incarnation, now: now, counters: &counters) }
-      guard !hasLeft else { return false }
-      if !entry.isOlder(than: verdict.incarnation), entry.incarnation != verdict.incarnation { return true }
-      refute(above: verdict.incarnation, now: now, counters: &counters)
-      return true
-    }
+    if place == MemberTable.own { return onOwn(verdict, now: now, counters: &counters, into: &effects) }
     guard sender?.isKnown ?? true else { return false }
     if rules.signs {
       guard verdict.status != .left else {
@@ -85,6 +74,23 @@ extension Membership {
     }
     on(verdict, at: place, from: slot, now: now, into: &effects)
     return false
+  }
+
+  /// Handles a verdict about this node, and returns whether the verdict needs a reply.
+  private mutating func onOwn(
+    _ verdict: Verdict, now: Instant, counters: inout Counters, into effects: inout Effects
+  ) -> Bool {
+    let entry: MemberEntry = table[MemberTable.own]
+    if verdict.status == .failed, verdict.accuser != Verdict.nobody, !hasLeft, !sync.isNewcomer,
+      doubt.learnOfFailure(of: verdict.incarnation, present: entry.incarnation)
+    {
+      effects.add(Notice(.declaredFailed))
+    }
+    guard !rules.signs else { return onClaim(ofOwn: verdict.incarnation, now: now, counters: &counters) }
+    guard !hasLeft else { return false }
+    if !entry.isOlder(than: verdict.incarnation), entry.incarnation != verdict.incarnation { return true }
+    refute(above: verdict.incarnation, now: now, counters: &counters)
+    return true
   }
 
   /// Reports that some members have an identity, and others have none.
