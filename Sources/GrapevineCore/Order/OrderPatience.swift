@@ -1,7 +1,8 @@
 // How long held messages wait.
 //
-// Without a budget of kept messages, or with a patience that the program has set, every wait has that timeout. Otherwise `Recovery`
-// and `Transfers` end the wait for a known message. Three waits are left that they cannot end:
+// Without a budget of kept messages, or with a patience that the program has set, every wait has that timeout. Otherwise a held
+// message waits until the missing message arrives, or `LossRule` declares it lost. In three cases it is delivered before that, and
+// the missing message is still delivered if it arrives later:
 //
 // - No neighbour has announced the missing message. Order waits as long as recovery would.
 // - This node has no neighbour to ask. Order waits as long as others keep messages.
@@ -20,9 +21,11 @@ struct OrderPatience {
   private var passedAt: [UInt64: Instant] = [:]
 
   init(_ configuration: Configuration) {
-    let times = Recovery.Times(configuration)
+    let rule = LossRule(configuration)
     followsRecovery = configuration.keptBytes != nil && !configuration.order.isPatienceSet
-    (timeout, gap) = (followsRecovery ? times.absence : configuration.order.patience.asNanoseconds, times.gap)
+    (timeout, gap) = (
+      followsRecovery ? rule.longWait : configuration.order.patience.asNanoseconds, rule.shortWait
+    )
   }
 
   /// Returns when `endWaits` is due, from the arrival of the oldest held message.

@@ -100,7 +100,7 @@ extension Node {
   /// Does the due work for large messages, and links again to a member that still keeps one.
   mutating func advanceTransfers(now: Instant, into effects: inout Effects) {
     transfers.advance(routes, now: now, counters: &counters, into: &effects) {
-      broadcasts.patience(for: membership.status(ofRun: $0))
+      broadcasts.outlook(for: membership.status(ofRun: $0))
     } didLose: {
       broadcasts.didLose(from: $0, toEviction: $1)
     }

@@ -28,8 +28,6 @@ struct Routes {
   /// Returns the process instance at the other end of a link.
   func peer(_ slot: Int) -> UInt64 { table[slot].peer }
 
-  func isLinked(to run: UInt64) -> Bool { up.contains { table[$0].peer == run } }
-
   func upSince(_ slot: Int) -> Instant { table[slot].upSince }
 
   /// Returns the path of a link.

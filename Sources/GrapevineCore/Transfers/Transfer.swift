@@ -19,6 +19,8 @@ struct TransferLink: BitwiseCopyable {
   var approached: UInt32 = 0
   /// When the other end was last sent a STOP.
   var stoppedAt = Instant()
+  /// When the other end answered that it has no more fragments than this node and expects none; zero if it has not.
+  var deniedAt: Instant = Instant()
 }
 
 /// The bytes of a transfer and their sources; there while the transfer has memory.
@@ -207,6 +209,9 @@ final class Transfer {
 
   var received: Int { store?.count ?? 0 }
 
+  /// When a fragment last arrived, of this transfer or of one that it may be queued behind.
+  var stalledAt: Instant { max(lastNew, queuedAt) }
+
   /// The neighbours that it is kept for, and that still lack it.
   var fetchers: SlotSet { audience - satisfied - gone }
 
@@ -257,7 +262,8 @@ final class Transfer {
   /// Forgets all messages of a slot's link.
   func forget(_ slot: Int) {
     for path in [
-      \Transfer.tree, \.wanting, \.stopped, \.satisfied, \.gone, \.search.tried, \.audience, \.answered,
+      \Transfer.tree, \.wanting, \.stopped, \.satisfied, \.gone, \.search.tried, \.search.fetching,
+      \.audience, \.answered,
     ] { self[keyPath: path].remove(slot) }
     control.linkDown(slot)
     if parent == slot { parent = nil }

@@ -17,18 +17,9 @@ struct TransferSearch {
   /// The address of the last such neighbour, until it is asked for a new link.
   private var lostSource: Endpoint?
 
-  var patience = Recovery.Patience()
-  /// When the neighbours were last polled before giving the message up, and which of them have since said that they lack it.
-  private(set) var polledAt: Instant?
-  private(set) var lacking: SlotSet = []
-
-  mutating func beginPoll(now: Instant) { (polledAt, lacking) = (now, []) }
-
-  /// Records an answer, and returns whether a poll has waited for it.
-  mutating func didHear(from slot: Int, lacks: Bool) -> Bool {
-    defer { if lacks { lacking.insert(slot) } else { lacking.remove(slot) } }
-    return lacks && polledAt != nil && !lacking.contains(slot)
-  }
+  var sender = SenderOutlook()
+  /// The neighbours that are fetching the message from a member that has all of it.
+  var fetching: SlotSet = []
 
   mutating func didLoseSource(at endpoint: Endpoint, hadAll: Bool) {
     (hasLostSource, hasLostHolder, lostSource) = (true, hasLostHolder || hadAll, endpoint)

@@ -312,14 +312,14 @@ extension Transfers {
       oweHave(transfer, bit, routes)
     }
     transfer.answered.insert(slot)
-    let lacks: Bool = Int(held) <= transfer.received && flags & TransferHave.isExpected == 0
-    if transfer.search.didHear(from: slot, lacks: lacks) {
-      schedule(transfer, at: now)
-    }
+    let isFetching: Bool = flags & TransferHave.isExpected != 0
+    transfer.search.fetching = isFetching ? transfer.search.fetching | bit : transfer.search.fetching - bit
+    // Before the first stall, the neighbour may not have heard from its own neighbours yet.
+    let denies: Bool = Int(held) <= transfer.received && !isFetching && transfer.search.turns.count > 0
+    transfer.links[slot].deniedAt = denies ? now : Instant()
     if flags & TransferHave.isGone != 0 {
       if transfer.fetchers.contains(slot) { didProgress(slot, with: transfer, now: now) }
       transfer.gone.insert(slot)
-      if transfer.isAwaited, isGoneEverywhere(transfer, routes) { schedule(transfer, at: now) }
       if transfer.parent == slot, transfer.phase == .receiving {
         transfer.parent = nil
         transfer.askAt = now
@@ -349,6 +349,7 @@ extension Transfers {
         if let place = place(of: transfer) { forgetWants(slot, of: place) }
       }
     }
+    if isLost(transfer, routes, now: now) { schedule(transfer, at: now) }
     noteHandover(transfer, routes, now: now, counters: &counters, into: &effects)
     if Self.isOnlyKept(transfer) { didMakeRoom(now: now) }
   }

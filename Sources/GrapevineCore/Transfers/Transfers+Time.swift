@@ -32,7 +32,7 @@ extension Transfers {
   /// - Parameter didLose: Told the origin of each message that fails, and whether neighbours had evicted it.
   mutating func advance(
     _ routes: Routes, now: Instant, counters: inout Counters, into effects: inout Effects,
-    patience: (UInt64) -> Recovery.Patience, didLose: (UInt64, Bool) -> Void
+    sender: (UInt64) -> SenderOutlook, didLose: (UInt64, Bool) -> Void
   ) {
     admitWaiting(routes, now: now, counters: &counters, into: &effects)
     guard now >= nextCheck else { return }
@@ -43,8 +43,8 @@ extension Transfers {
         transfer.checkAt = .never
         let (wasAwaited, isEvicted): (Bool, Bool) = (transfer.isAwaited, transfer.isEvicted)
         if wasAwaited {
-          transfer.search.patience = patience(transfer.head.origin)
-          transfer.search.patience.age = transfer.sentAt.age(at: now)
+          transfer.search.sender = sender(transfer.head.origin)
+          transfer.search.sender.age = transfer.sentAt.age(at: now)
         }
         check(transfer, place, routes, now: now, counters: &counters, into: &effects)
         if wasAwaited, transfer.phase == .ended { didLose(transfer.head.origin, isEvicted) }
@@ -59,7 +59,7 @@ extension Transfers {
   ) {
     switch transfer.phase {
     case .waiting:
-      if transfer.isAwaited, isGoneEverywhere(transfer, routes), isLost(transfer, routes, now: now) {
+      if (routes.up - transfer.gone).isEmpty, isLost(transfer, routes, now: now) {
         fail(transfer, .unavailable, routes, now: now, counters: &counters, into: &effects)
       } else if allocate(transfer) {
         begin(transfer, routes, now: now)
@@ -109,11 +109,15 @@ extension Transfers {
   ) {
     let isComplete = transfer.received == transfer.count
     if transfer.announcement != nil { noteQueue(before: transfer) }
-    guard !isLost(transfer, routes, now: now) else {
+    // A message that nobody announces is not held for long.
+    let giveUpAt: Instant =
+      transfer.isAwaited
+      ? lossRule.nextCheck(evidence(about: transfer, routes), now: now)
+      : transfer.lastNew + min(patience, 10_000_000_000)
+    guard now < giveUpAt, !isLost(transfer, routes, now: now) else {
       transfer.wasUnannounced = transfer.announcement == nil
       return fail(transfer, .unavailable, routes, now: now, counters: &counters, into: &effects)
     }
-    let giveUpAt: Instant = nextVerdict(on: transfer, routes, now: now)
     guard !isComplete else { return schedule(transfer, at: giveUpAt) }
     leaveSlowSource(of: transfer, routes, now: now)
     let servedAt: Instant = lastService(of: transfer)

@@ -54,7 +54,8 @@ extension Transfers {
       ? transfer.startedAt >= routes.upSince(slot) : transfer.audience.contains(slot)
   }
 
-  private func transfer(_ name: MessageName) -> Transfer? {
+  /// Returns the transfer of a message, if it is in the table.
+  func transfer(_ name: MessageName) -> Transfer? {
     let number: UInt32 = UInt32(truncatingIfNeeded: name.sequence)
     return occupied.first { places[$0]?.head.origin == name.origin && places[$0]?.head.number == number }
       .flatMap { places[$0] }

@@ -113,7 +113,7 @@ struct Transfers: ~Copyable {
     places = []
     peers = FixedTable(count: configuration.linkSlots)
     retired = configuration.keptBytes == nil ? nil : []
-    times = Recovery.Times(configuration)
+    lossRule = LossRule(configuration)
     followed = FollowedMessages(timeout: max(linger, patience))
   }
 
@@ -159,7 +159,7 @@ struct Transfers: ~Copyable {
 
   /// Complete messages that have left the table, for the node to keep; nil when it keeps none.
   var retired: [KeptContent]?
-  let times: Recovery.Times
+  let lossRule: LossRule
 
   /// Announcements that wait for room, and when they are looked at.
   var waiting: [Announcement] = []

@@ -349,8 +349,8 @@ struct RecorderTests {
     reader.stop(isKill: false)
     world.run(10_000)
     let text = String(repeating: "x", count: 100_000)
-    _ = try world.broadcast(large: Array(text.utf8), from: holder)
-    // The other member drops the content meanwhile.
+    _ = try world.broadcast(large: Array(text.utf8), from: sender)
+    // The sender drops the content meanwhile.
     world.run(40_000)
     world.cut((2, 9))
     try reader.start()

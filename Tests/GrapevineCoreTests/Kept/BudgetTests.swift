@@ -62,12 +62,14 @@ struct BudgetTests {
       return fragments > 100
     }
     let sent = try world.send(1, of: [1 << 20], from: members[0])
-    world.run(29_950)
+    let timeout = world.now + 30 * World.second
+    world.run(27_000)
     // The link returns in time, and its first fragments are lost.
     world.isLost = { $0.bytes.count > 1_000 }
     members[1].node.meet(members[0].endpoint, now: world.now)
     world.settle(members[1])
-    world.run(1_000)
+    try #require(world.run(2_950) { members[1].node.neighbourCount == 1 })
+    world.run(until: timeout + World.second)
     heal()
     #expect(members[1].payloads == sent && members[1].gaps.isEmpty)
   }

@@ -50,7 +50,8 @@ struct GivingUpTests {
     try #require(members[0].gaps == [])
     world.isLost = { _ in false }
     _ = try start(2, run: 1_000)
-    #expect(world.run(4_000) { members[0].gaps.count == 1 && members[2].gaps.count == 1 })
+    // The successor links, and then has `gapPatience` to offer the message.
+    #expect(world.run(7_000) { members[0].gaps.count == 1 && members[2].gaps.count == 1 })
     expect(members[0].node.cause(ofGapFrom: members[1].id) == ("m2", false))
   }
 

@@ -73,21 +73,6 @@ final class RecoveryTests {
     #expect(run(seconds: 10, lacking: [4, 5, 2]) == 2)
   }
 
-  @Test func `a sender's status decides the wait, and a newcomer speaks for no absent sender`() {
-    func seconds(passedAt: Instant) -> [UInt64] {
-      [RunStatus.Kind.absent, .present, .unknown, .left, .replaced].map {
-        Recovery.Patience(hasBudget: true, sender: RunStatus(kind: $0))
-          .deadline(
-            stalledAt: parts.now, passedAt: passedAt, unbudgeted: 0, Recovery.Times(parts.configuration)
-          ).since(parts.now) / 1_000_000_000
-      }
-    }
-    #expect(seconds(passedAt: .never) == [120, 120, 120, 60, 5])
-    #expect(seconds(passedAt: parts.now) == [120, 0, 0, 0, 0])
-    // A neighbour that has given the message up first prolongs no wait.
-    #expect(seconds(passedAt: parts.now + 9_000_000_000).last == 5)
-  }
-
   @Test func `a stream leaves the list when its messages have arrived`() {
     expect(recovery.check(at: 0, parts.streams) == 2)
     parts.log(5)

@@ -56,7 +56,7 @@ struct TransferPromiseTests {
   }
 
   @Test(
-    "announcements whose content nobody has are gaps at once, and delay no later message", arguments: [1, 2])
+    "announcements whose content nobody has are gaps soon, and delay no later message", arguments: [1, 2])
   func dead(returning: Int) throws {
     let world = World()
     let members = try world.cluster(4)
@@ -78,7 +78,8 @@ struct TransferPromiseTests {
     #expect(world.run(200) { members[1].deliveries.last?.sequence == later })
     // The broadcast itself waits while the sender has no room.
     #expect(world.now.since(start) < World.second)
-    #expect(world.run(3_000) { back.allSatisfy { $0.deliveries.count + $0.gaps.count == 201 } })
+    // Further neighbours have `gapPatience` to link and to offer the content.
+    #expect(world.run(6_000) { back.allSatisfy { $0.deliveries.count + $0.gaps.count == 201 } })
     for member in back {
       #expect(member.deliveries.count >= 60 && member.deliveries.contains { $0.sequence == later })
     }

@@ -127,7 +127,7 @@ struct TransferVectorTests {
     _ = words(&receiver)
     now = now + 2_000_000_000
     receiver.advance(
-      routes, now: now, counters: &counters, into: &effects, patience: { _ in Recovery.Patience() },
+      routes, now: now, counters: &counters, into: &effects, sender: { _ in SenderOutlook() },
       didLose: { _, _ in })
     #expect(words(&receiver) == Self.documented["want"])
     try hear("want", &receiver)

@@ -16,9 +16,9 @@ extension Broadcasts {
     guard let place = recovery.check(at: position, streams) else { return nil }
     var lost: GivenUpMessages?
     if now >= recovery[place].requestAt {
-      var rule: Recovery.Patience = patience(for: sender(streams[place].origin))
-      if rule.sender.kind == .absent { rule.age = ageOfHole(in: place, now: now) }
-      recovery.didLookUp(rule, of: place)
+      var outlook: SenderOutlook = outlook(for: sender(streams[place].origin))
+      if outlook.status.kind == .absent { outlook.age = ageOfHole(in: place, now: now) }
+      recovery.didLookUp(outlook, of: place)
       // Whether a gap can wait depends on the room in the log.
       if recovery.supply(of: place, store, streams, links).isForgotten {
         window.releaseConfirmed(&store, streams, pushes, links)
@@ -38,8 +38,9 @@ extension Broadcasts {
     return lost
   }
 
-  func patience(for sender: RunStatus) -> Recovery.Patience {
-    Recovery.Patience(hasBudget: store.budget != nil, sender: sender)
+  /// Returns what `LossRule` needs to know about a sender. Only a member with a budget waits for senders to return.
+  func outlook(for sender: RunStatus) -> SenderOutlook {
+    store.budget != nil ? SenderOutlook(hasBudget: true, status: sender) : SenderOutlook()
   }
 
   /// Returns the least age of a stream's first missing message, from those behind it.

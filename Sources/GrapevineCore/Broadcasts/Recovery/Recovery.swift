@@ -1,4 +1,4 @@
-// Loss recovery: decides when and from whom missing messages are requested, and when they are given up.
+// Loss recovery: decides when and from whom missing messages are requested, and supplies the evidence for `LossRule`.
 //
 // A stream is *incomplete* while somebody is known to have a message above its floor. Its first missing message decides all waits.
 //
@@ -32,7 +32,7 @@ struct Recovery: ~Copyable {
     /// Since when nobody offers the first missing message; zero when somebody does.
     var unsuppliedSince = Instant()
     var waits = EndedWaits()
-    var patience = Patience()
+    var sender = SenderOutlook()
     var wasEvicted: Bool = false
   }
 
@@ -43,10 +43,12 @@ struct Recovery: ~Copyable {
   private let searches: FixedTable<Search>
   /// The indices of the incomplete streams.
   private let incomplete: FixedTable<UInt32>
+  private let rule: LossRule
 
   init(_ configuration: Configuration) {
     searches = FixedTable(count: configuration.streamCapacity)
     incomplete = FixedTable(count: configuration.streamCapacity)
+    rule = LossRule(configuration)
   }
 
   static func bytes(_ configuration: Configuration) -> Int {
@@ -264,9 +266,8 @@ extension Recovery {
     if !supply.holders.isEmpty || hasHope {
       searches[place].unsuppliedSince = Instant()
       if supply.isForgotten, !isHasty {
-        poll(
-          unanswered(about: place, since: Instant(), supply, streams, links), about: place, streams, digests,
-          now: now)
+        let silent: SlotSet = unanswered(about: place, since: Instant(), supply, streams, links)
+        poll(silent, about: place, streams, digests, now: now)
       }
       if !supply.holders.isEmpty { endSilentQueue(place, streams, tree, digests, links, now: now) }
       let suppliers: SlotSet = suppliers(of: place, supply, isHasty: isHasty, streams, tree, links, now: now)
@@ -441,7 +442,8 @@ extension Recovery {
     if !hadHolder, !supply.holders.isEmpty {
       searches[place].requests.reset()
     } else if !supply.holders.isEmpty
-      || !hadHolder && !isLost(place, supply, streams, digests, links, now: now)
+      || !hadHolder
+        && !rule.isLost(evidence(about: place, supply, streams, digests, links, now: now), now: now)
     {
       return
     }
@@ -461,73 +463,30 @@ extension Recovery {
     return isOverdue(place, streams) ? slots - supply.gapless : slots
   }
 
+  /// Returns when a neighbour last answered a poll that it lacks a stream's first missing message; zero if it has not.
+  private func denial(of place: Int, on slot: Int, _ streams: borrowing StreamTable) -> Instant {
+    polls.received(for: place, on: slot).flatMap { $0.answer.lacked > streams[place].floor ? $0.at : nil }
+      ?? Instant()
+  }
+
   /// Returns the neighbours that have not said since a time that they lack a stream's first missing message.
   private func unanswered(
     about place: Int, since: Instant, _ supply: Supply, _ streams: borrowing StreamTable,
     _ links: borrowing Links
   ) -> SlotSet {
     var slots: SlotSet = polled(about: place, supply, streams, links)
-    for slot in slots {
-      guard let (answer, time) = polls.received(for: place, on: slot) else { continue }
-      if time >= since, answer.lacked > streams[place].floor { slots.remove(slot) }
+    for slot in slots where denial(of: place, on: slot, streams) >= max(since, Instant(nanoseconds: 1)) {
+      slots.remove(slot)
     }
     return slots
   }
 }
 
-// Giving messages up. A timeout gives messages that are on their way time to reach a neighbour. After that, the neighbours' answers
-// decide: a gap ends at the first message that one of them keeps or expects.
+// Gaps. `LossRule` decides when a stream's first missing message is lost. The gap ends at the first message that a neighbour keeps
+// or expects.
 extension Recovery {
-  /// The rule for a message that no neighbour offers, whether it is short or large.
-  struct Patience: BitwiseCopyable {
-    /// Whether members keep messages for minutes, so that a long wait can succeed.
-    var hasBudget: Bool = false
-    var sender = RunStatus()
-    /// How long ago the message was sent, at least.
-    var age: Nanoseconds = 0
-
-    /// Whether the members that saw its absent sender vanish have had their whole wait. Later members do not begin it anew.
-    func isOutwaited(_ times: Times) -> Bool { hasBudget && sender.kind == .absent && age >= times.absence }
-
-    /// Returns from when the neighbours' answers may end the wait.
-    ///
-    /// A member waits while the sender's run may return. Neighbours that have passed the message without receiving it, as newcomers
-    /// do, cannot speak for that run. A run that has returned gets `gapPatience` to offer the message, and the successor of a crashed
-    /// run, which has just linked, two fifths of that. A run that leaves may be handing the message over, several hops away, and gets
-    /// half of the longest wait. The shares are chosen here.
-    ///
-    /// - Parameters:
-    ///   - stalledAt: Since when nothing has arrived.
-    ///   - passedAt: When the wait would end on the word of such neighbours; `never` without them.
-    ///   - unbudgeted: The longest wait of a node without a budget.
-    func deadline(stalledAt: Instant, passedAt: Instant, unbudgeted: Nanoseconds, _ times: Times) -> Instant {
-      guard hasBudget else { return passedAt != .never ? passedAt : stalledAt + unbudgeted }
-      let end: Instant =
-        switch sender.kind {
-        case .absent: isOutwaited(times) && passedAt != .never ? min(passedAt, stalledAt + times.gap) : .never
-        case .unknown: passedAt
-        case .present: max(passedAt, sender.since + times.gap)
-        case .left: passedAt != .never ? passedAt : max(stalledAt, sender.since) + times.absence / 2
-        case .replaced: max(min(passedAt, stalledAt + times.gap), sender.since + times.gap / 5 * 2)
-        }
-      return min(end, max(stalledAt + times.absence, passedAt != .never ? passedAt : stalledAt))
-    }
-  }
-
-  /// The times of that rule.
-  struct Times {
-    let gap: Nanoseconds
-    /// Chosen here: two minutes by default, which outlast a minute's cut or pause.
-    let absence: Nanoseconds
-
-    init(_ configuration: borrowing Configuration) {
-      gap = configuration.gapPatience.asNanoseconds
-      absence = 4 * (configuration.transfers ?? TransferRules()).patience.asNanoseconds
-    }
-  }
-
   /// Records what is known about a stream's sender, before `seek`.
-  mutating func didLookUp(_ patience: Patience, of place: Int) { searches[place].patience = patience }
+  mutating func didLookUp(_ sender: SenderOutlook, of place: Int) { searches[place].sender = sender }
 
   /// Records whether a larger budget at the neighbours could have prevented a stream's latest loss.
   mutating func didLose(in place: Int, toEviction: Bool) { searches[place].wasEvicted = toEviction }
@@ -536,29 +495,24 @@ extension Recovery {
   /// arrive. Chosen here: the digests of more than a second in a steady flow.
   private static var skipLimit: UInt8 { 32 }
 
-  /// The times of `gapPatience` after which a gap waits no longer for a neighbour's answer. Chosen here: a copy of the history
-  /// takes about that long at 1 Mbit/s.
-  private static var answerLimit: Nanoseconds { 6 }
-
   /// Fetches later messages and polls the neighbours while none offers a stream's first missing message, or skips it.
   private mutating func awaitGap(
     _ place: Int, _ supply: Supply, isHasty: Bool, _ streams: borrowing StreamTable, _ tree: inout Plumtree,
     _ digests: inout DigestSchedule, _ generator: inout Generator, _ links: borrowing Links, now: Instant
   ) -> UInt64? {
     let isDoomed: Bool = supply.isPassed && !supply.isUnsent
-    if !isDoomed || searches[place].unsuppliedSince == Instant() {
-      searches[place].unsuppliedSince = isDoomed ? now : Instant()
+    if supply.isUnsent || links.up.isEmpty {
+      searches[place].unsuppliedSince = Instant()
+    } else if searches[place].unsuppliedSince == Instant() {
+      searches[place].unsuppliedSince = now
     }
     searches[place].requestAt = now + 4 * links.configuration.repairTimeout.asNanoseconds
-    // A hasty member only waits while digests may be on their way.
-    let waited: Nanoseconds = now.since(searches[place].unsuppliedSince)
-    let isOver: Bool =
-      isHasty
-      ? isDoomed
-        && (links.up - supply.forgetful).allSatisfy { waited >= digests.pace.answerTime($0, links, now: now) }
-      : isLost(place, supply, streams, digests, links, now: now)
-    if isOver, let last = giveUp(place, supply, streams, links, now: now) { return last }
-    let end: Instant = gapTime(place, supply, streams, digests, links, now: now)
+    let evidence: LossEvidence = evidence(
+      about: place, supply, isHasty: isHasty, streams, digests, links, now: now)
+    if rule.isLost(evidence, now: now), let last = giveUp(place, supply, streams, links, now: now) {
+      return last
+    }
+    let end: Instant = rule.waitEnd(evidence)
     let silent: SlotSet =
       isHasty ? [] : unanswered(about: place, since: now < end ? Instant() : end, supply, streams, links)
     if isDoomed || now >= end { poll(silent, about: place, streams, digests, now: now) }
@@ -576,61 +530,27 @@ extension Recovery {
     return nil
   }
 
-  /// Whether the timeout of a stream's first missing message has ended, and all neighbours have said since that they lack it.
-  private func isLost(
-    _ place: Int, _ supply: Supply, _ streams: borrowing StreamTable, _ digests: borrowing DigestSchedule,
-    _ links: borrowing Links, now: Instant
-  ) -> Bool {
-    let end: Instant = gapTime(place, supply, streams, digests, links, now: now)
-    return now >= end
-      && (unanswered(about: place, since: end, supply, streams, links).isEmpty
-        || now >= end + Self.answerLimit * links.configuration.gapPatience.asNanoseconds)
-  }
-
-  /// Returns when the timeout ends for a stream's first missing message, which no neighbour offers.
-  private func gapTime(
-    _ place: Int, _ supply: Supply, _ streams: borrowing StreamTable, _ digests: borrowing DigestSchedule,
-    _ links: borrowing Links, now: Instant
-  ) -> Instant {
-    guard !supply.isUnsent, !links.up.isEmpty else { return .never }
-    let passedAt: Instant =
-      supply.isPassed ? passedTime(place, supply, streams, digests, links, now: now) : .never
-    // The sender has evicted what its receivers have. History is not owed, and a full log cannot wait.
-    if supply.isPassed,
-      passedAt == .never || supply.isEvicted || !supply.hasRoomBehindHole || isOverdue(place, streams)
-    {
-      return passedAt
-    }
-    return searches[place].patience.deadline(
-      stalledAt: max(links.linkedSince, searches[place].missingSince), passedAt: passedAt,
-      unbudgeted: StreamTable.retention, Times(links.configuration))
-  }
-
-  /// Returns when the wait would end on the word of the neighbours that have passed the message.
-  private func passedTime(
-    _ place: Int, _ supply: Supply, _ streams: borrowing StreamTable, _ digests: borrowing DigestSchedule,
-    _ links: borrowing Links, now: Instant
-  ) -> Instant {
-    let since: Instant = searches[place].unsuppliedSince
-    guard since != Instant() else { return .never }
-    var end: Instant = since + timeout(of: place, supply, streams, links)
-    // Released members answer no polls, and their digests may be on their way.
-    for slot in links.up - supply.forgetful where links[slot].level < .release6 {
-      end = max(end, max(since, links[slot].upSince) + digests.pace.answerTime(slot, links, now: now))
-    }
-    return end
-  }
-
-  /// Returns how long a stream's first missing message is waited for.
+  /// Returns what is known about a stream's first missing message, which no neighbour offers.
   ///
-  /// Without room for the later messages here, the neighbours must keep those, and they do so for half of `stallLimit` at least. Chosen
-  /// here: a third leaves time for the poll.
-  private func timeout(
-    of place: Int, _ supply: Supply, _ streams: borrowing StreamTable, _ links: borrowing Links
-  ) -> Nanoseconds {
-    let usual: Nanoseconds = isOverdue(place, streams) ? 0 : links.configuration.gapPatience.asNanoseconds
-    return supply.forgetful.isEmpty || supply.hasRoomBehindHole
-      ? usual : min(usual, links.configuration.stallLimit.asNanoseconds / 3)
+  /// - Parameter isHasty: Whether the message needs neither a wait nor a poll once a neighbour has passed it.
+  private func evidence(
+    about place: Int, _ supply: Supply, isHasty: Bool = false, _ streams: borrowing StreamTable,
+    _ digests: borrowing DigestSchedule, _ links: borrowing Links, now: Instant
+  ) -> LossEvidence {
+    let since: Instant = searches[place].unsuppliedSince
+    let polled: SlotSet = isHasty ? [] : polled(about: place, supply, streams, links)
+    var deniedAt: Instant = polled.reduce(.never) { min($0, denial(of: place, on: $1, streams)) }
+    // A neighbour that is not polled denies the message by not offering it in its next digest.
+    for slot in links.up - polled - supply.forgetful
+    where now < max(since, links[slot].upSince) + digests.pace.answerTime(slot, links, now: now) {
+      deniedAt = Instant()
+    }
+    return LossEvidence(
+      sender: searches[place].sender, isLinked: !links.up.isEmpty, linkedSince: links.linkedSince,
+      stalledAt: since == Instant() || supply.isUnsent ? .never : searches[place].missingSince,
+      offeredAt: since,
+      isPassed: supply.isPassed, isEvicted: supply.isEvicted, isOverdue: isHasty || isOverdue(place, streams),
+      isBlocking: !supply.hasRoomBehindHole, deniedAt: deniedAt)
   }
 
   /// Whether a stream's first missing message needs no timeout of its own: it is history, or follows a gap.
