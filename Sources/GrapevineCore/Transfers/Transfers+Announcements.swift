@@ -145,14 +145,16 @@ extension Transfers {
     !waiting.contains { $0.origin == announcement.origin && $0.sequence < announcement.sequence }
   }
 
-  /// Large messages that were announced and not delivered.
+  /// Large messages that were announced and are still to be delivered. Messages of other topics are only forwarded.
   var undelivered: [MessageID] {
     let begun = places.compactMap { transfer in
       guard let transfer, !transfer.isOwn, transfer.awaitsDelivery
       else { return nil as Announcement? }
       return transfer.announcement
     }
-    return (waiting + begun).map { MessageID(origin: MemberID($0.origin), sequence: $0.sequence) }
+    return (waiting + begun).filter { !$0.isPassedOver }.map {
+      MessageID(origin: MemberID($0.origin), sequence: $0.sequence)
+    }
   }
 }
 

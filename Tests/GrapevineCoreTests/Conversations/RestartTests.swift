@@ -99,6 +99,19 @@ struct RestartTests {
     #expect(missing > 0 && missing + UInt64(restarted.deliveries.count) == (wasRead ? 200 : 201))
   }
 
+  /// If the next process subscribed to the topic, it would otherwise deliver the message after its successors.
+  @Test func `a large message of another topic counts as taken while its content is missing`() throws {
+    let world = World()
+    let members = try world.cluster(2, configuration: World.roomy)
+    world.isLost = { $0.bytes.count > 500 }
+    let id = try world.broadcast(
+      large: World.bytes(500_000), from: members[0], topic: "other", order: .causal)
+    world.run(100)
+    let isUnderWay = members[1].node.transfers.isUnderWay(id.origin.value, id.sequence)
+    try #require(isUnderWay)
+    #expect(members[1].node.takenMessages(without: []).origins.map(\.floor).contains(id.sequence))
+  }
+
   @Test("numbers that are taken out of ranges leave the others")
   func ranges() {
     var origin = TakenMessages.Origin(member: MemberID(1), floor: 10, ranges: [12...15, 20...20])
