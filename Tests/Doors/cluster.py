@@ -106,8 +106,11 @@ class Cluster:
             server.report(text)
         for reader in readers:
             reader.judge(before)
+        for _ in range(len(self.servers) - len(judged)):
+            self.oracle.count("all", "released-agent")
         self.oracle.judge_first_answers()
         if with_state and not wrong:
+            self.oracle.stopped = set()
             self.oracle.known = {
                 each.name: {"members": {each.name, f"{each.name}-swift"}, "held tuples": set(each.held())}
                 for each in self.servers}

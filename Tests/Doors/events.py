@@ -91,9 +91,9 @@ def new_disk(cluster, server):
 
 
 def reader_restart(cluster, server):
-    server.set_health(False)
-    server.permit("earlier", "listen")
-    server.permit("undated", "Swift plain", "Swift news", before=0)
+    server.oracle.will_stop(server.name, keeps_agent=True)
+    server.permit("earlier", "earlier-gap-after-listener-restart", "listen", loss="lost-in-earlier-gap")
+    server.permit("undated", "undated-after-swift-restart", "Swift plain", "Swift news")
     server.stop_readers()
     server.end(["python"], signal.SIGKILL)
     reached = [server, *cluster.bystanders()]
@@ -108,8 +108,10 @@ def stop_of_all(cluster, first, boots=False):
     """One server returns first, and founds a cluster if it has no memory. The others follow much later."""
     # A message is lost without a gap when all members that knew it lose their memory (Docs/concepts.md).
     if not all(server.kind.has_data for server in cluster.servers):
+        cluster.oracle.count("all", "no-traffic-in-stop-of-all")
         cluster.is_publishing = False
         cluster.judge(with_state=False)
+    cluster.oracle.count("all", "no-readiness-check-in-stop-of-all")
     cluster.has_anchor = False
     for stopping in [beside(server.stop) for server in cluster.servers]:
         stopping.join()
@@ -133,7 +135,7 @@ def reboot_of_all(cluster, first):
 
 @contextlib.contextmanager
 def cut_off(server: Server) -> Iterator[None]:
-    server.oracle.interrupt(server.name)
+    server.set_health(False)
     server.site.cut()
     yield
     server.site.heal()
@@ -142,7 +144,7 @@ def cut_off(server: Server) -> Iterator[None]:
 
 @contextlib.contextmanager
 def paused(server: Server) -> Iterator[None]:
-    server.oracle.interrupt(server.name)
+    server.set_health(False)
     server.send_signal(signal.SIGSTOP)
     paused_at = now()
     yield

@@ -5,21 +5,25 @@
 2. In a quiet cluster, what a reader has built equals the map, or the list of members.
 3. A partial state never passes for the whole, and decides no condition. The first ready answer after a
    start has the members and the held tuples of all running servers. A server that is paused or cut off
-   is excused only once it has been declared failed.
+   is excused only while it counts as failed.
 4. What was confirmed is done.
 5. A sign of loss needs a cause, and excuses only what that cause can have lost. A deploy, a cut, a pause
    and a backlog within the budget are no cause at a member that keeps running.
 6. Ordered messages come in their order, or a sign of loss comes first.
 7. Messages between two healthy servers do not wait for a third.
 8. A held tuple is in the map while its program runs, and ends with that program.
+
+exceptions.py lists what the oracle tolerates nevertheless.
 """
 
 import math
 import threading
 import time
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Iterator
 from dataclasses import dataclass, field
+
+from exceptions import EXCEPTIONS
 
 # Ages omit the time in sockets, so a message that is on its way may reach a reader that came later.
 ON_ITS_WAY = 5
@@ -59,8 +63,10 @@ class Message:
     sent: float
     # A causal message of this topic that its sender had received from another server.
     question: "Message | None"
-    # When the request ended. A paused agent sends a message long after its program has.
+    # When the request ended.
     answered: float = math.inf
+    # When its agent resumed, if that was paused before the message had reached another server.
+    resumed: float = -math.inf
     is_confirmed: bool = False
     has_spread: bool = False
 
@@ -75,13 +81,26 @@ class Message:
 
 @dataclass(eq=False)
 class Cause:
-    """Something that permits signs with these reasons, at some readers or at all."""
+    """Something that permits signs of loss, at some readers or at all."""
 
-    reasons: Collection[str]
-    can_lose: Callable[[Message], bool]
+    # The exception for each permitted reason.
+    signs: dict[str, str]
+    # The exception for a missing message that such a sign stands for, and which messages those can be.
+    loss: str | None = None
+    can_lose: Callable[[Message], bool] = lambda _: False
     reaches: "Callable[[Reader], bool]" = lambda _: True
     # It ends with the first verdict after this time.
     lasts_until: float = 0
+
+
+@dataclass
+class Failure:
+    """The time during which one healthy server listed a member as failed."""
+
+    observer: str
+    member: str
+    start: float
+    end: float = math.inf
 
 
 class Oracle:
@@ -95,13 +114,15 @@ class Oracle:
         self.unjudged: set[str] = set()
         # Since when each server is healthy; infinite while it is not.
         self.healthy_since: dict[str, float] = defaultdict(float)
-        self.numbering = threading.Lock()
-        # The members and held tuples of each server whose programs have run since all servers had them.
+        self.numbering, self.counting = threading.Lock(), threading.Lock()
+        self.exceptions: Counter[str] = Counter()
+        # The members and held tuples that each server had at the last verdict.
         self.known: dict[str, dict[str, set[str]]] = {}
-        # What first answers have lacked: when, at which server, of which server, and the report.
+        # The members and held tuples whose programs have been stopped since then.
+        self.stopped: set[str] = set()
+        # What first answers have lacked: when, at which server, of which member, and the report.
         self.omissions: list[tuple[float, str, str, str]] = []
-        # When a healthy server first declared each server failed since the last verdict.
-        self.failed_at: dict[str, float] = {}
+        self.failures: list[Failure] = []
 
     def send(self, run: Run, topic: str, order: str = "none") -> Message:
         """Numbers a message. The messages of one run and topic must reach their agent in this order."""
@@ -117,32 +138,51 @@ class Oracle:
         if server not in self.unjudged:
             self.faults.append(f"{self.event}: {server}: {text}")
 
+    def count(self, server: str, *exceptions: str) -> None:
+        """Counts a use of the first listed of these exceptions. Raises ValueError for an unlisted one."""
+        name = min(exceptions, key=list(EXCEPTIONS).index)
+        if server not in self.unjudged:
+            with self.counting:
+                self.exceptions[name] += 1
+
     def set_health(self, server: str, is_healthy: bool) -> None:
         self.healthy_since[server] = self.now() if is_healthy else math.inf
-        if not is_healthy:
-            self.known.pop(server, None)
 
-    def interrupt(self, server: str) -> None:
-        """Records a pause or a cut. The server's programs still run, so first answers must include them."""
-        self.healthy_since[server] = math.inf
+    def will_stop(self, server: str, keeps_agent: bool = False) -> None:
+        """Records that a server's programs end, so that first answers need not include them."""
+        self.set_health(server, False)
+        for names in self.known.get(server, {}).values():
+            self.stopped |= names - {server} if keeps_agent else names
 
     def take_first_answer(self, server: str, request: str, state: str, names: set[str]) -> None:
-        for other, known in self.known.copy().items():
-            if lacking := sorted(known[state] - names):
-                text = f"{request}: the first ready answer lacks {lacking}"
-                self.omissions.append((self.now(), server, other, text))
+        for other, known in self.known.items():
+            for name in sorted(known[state] - names):
+                if name not in self.stopped:
+                    # An agent has the name of its server, and writes the held tuples.
+                    member = name if state == "members" else other
+                    text = f"{request}: the first ready answer lacks {name}"
+                    self.omissions.append((self.now(), server, member, text))
+                elif other != server:
+                    self.count(server, "ready-without-restarting-server")
 
-    def take_failure(self, observer: str, member: str) -> None:
-        if self.healthy_since[observer] < math.inf:
-            for name, known in self.known.copy().items():
-                if member in known["members"]:
-                    self.failed_at.setdefault(name, self.now())
+    def take_status(self, observer: str, member: str, status: str) -> None:
+        if status == "failed" and self.healthy_since[observer] < math.inf:
+            self.failures.append(Failure(observer, member, self.now()))
+        elif status == "alive":
+            for failure in self.failures:
+                if (failure.observer, failure.member) == (observer, member):
+                    failure.end = min(failure.end, self.now())
 
     def judge_first_answers(self) -> None:
-        for answered_at, server, other, text in self.omissions:
-            if self.failed_at.get(other, math.inf) > answered_at + FAILURE_SPREAD:
+        for at, server, member, text in self.omissions:
+            distance = min(
+                (max(each.start - at, at - each.end) for each in self.failures if each.member == member),
+                default=math.inf)
+            if distance > FAILURE_SPREAD:
                 self.report(server, text)
-        self.omissions, self.failed_at = [], {}
+            else:
+                self.count(server, "ready-near-failure" if distance > 0 else "ready-without-failed-member")
+        self.omissions, self.failures = [], []
 
     def will_kill(self, run: Run, survivors: "Collection[Reader]", lasts_until: float = 0) -> None:
         """Permits signs for what survivors lack of a run. They close no later subscriber (Docs/redis.md)."""
@@ -151,15 +191,17 @@ class Oracle:
 
         run.unsafe_from = self.now()
         run.on_their_way = {message.number for reader in survivors for message in reader.lacks(math.inf)}
+        gaps = {"lost": "gap-after-kill", "overtaken": "overtaken-after-kill"}
         self.causes += [
-            Cause(["lost", "overtaken"], can_lose, lasts_until=lasts_until),
-            Cause(["closed"], can_lose, lambda reader: reader.born < run.ended + ON_ITS_WAY, lasts_until)]
+            Cause(gaps, "lost-in-flight-at-kill", can_lose, lasts_until=lasts_until),
+            Cause({"closed": "closed-after-kill"}, "lost-in-flight-at-kill", can_lose,
+                  lambda reader: reader.born < run.ended + ON_ITS_WAY, lasts_until)]
 
     def will_resume(self, run: Run, paused_at: float) -> None:
         """Dates the messages anew that a paused agent may only have queued: no other server has them."""
         for message in self.messages[:]:
             if message.run is run and message.sent > paused_at - ON_ITS_WAY and not message.has_spread:
-                message.answered = max(message.answered, self.now())
+                message.resumed = self.now()
 
     def end_causes(self) -> None:
         self.causes = [cause for cause in self.causes if cause.lasts_until > self.now()]
@@ -189,6 +231,11 @@ class Reader:
         # The highest number of each series, and questions whose answer has come; with `signed_at` then.
         self.highest: dict[object, list[tuple[int, float]]] = {}
         self.passed: dict[Message, float] = {}
+        # The highest number of each server, in all its series.
+        self.newest: dict[str, int] = {}
+
+    def count(self, *exceptions: str) -> None:
+        self.oracle.count(self.server, *exceptions)
 
     def place(self) -> None:
         self.owed_from = min(self.owed_from, self.oracle.now())
@@ -197,7 +244,7 @@ class Reader:
         message, last = self.oracle.messages[number], self.seen.get(number)
         if message.topic != self.topic:
             self.wrong["messages were meant for other readers"].append(number)
-        elif mark == "new" and self.is_old(message):
+        elif mark == "new" and self.age(message) > ON_ITS_WAY:
             self.wrong["old messages passed for new"].append(number)
         elif mark == "new" and last is not None:
             self.wrong["messages came twice without a mark"].append(number)
@@ -205,6 +252,12 @@ class Reader:
             self.wrong["messages were repeated long after they were handled"].append(number)
         elif mark == "history" and message.sent > self.owed_from:
             self.wrong["new messages were marked as history"].append(number)
+        elif mark == "repeated" and last is not None:
+            self.count("marked-duplicate")
+        elif mark == "new" and self.age(message) > 0:
+            self.count("in-flight-at-start")
+        elif mark == "new" and self.age(message, counts_pause=True) > ON_ITS_WAY:
+            self.count("queued-during-pause")
         if last is None and mark != "history":
             self.check_delay(message)
             if message.order != "none":
@@ -213,12 +266,12 @@ class Reader:
         message.has_spread |= self.server != message.run.server
         self.oracle.deliveries += 1
 
-    def is_old(self, message: Message) -> bool:
-        """Whether it is history for the member, or the member has delivered it before this reader began."""
+    def age(self, message: Message, counts_pause: bool = False) -> float:
+        """Returns how long before the member began it was sent, or before this reader began delivered."""
         if self.elder:
             delivered = self.elder.seen.get(message.number, math.inf)
-            return self.elder.is_old(message) or delivered < self.born - ON_ITS_WAY
-        return message.answered < self.born - ON_ITS_WAY
+            return max(self.elder.age(message, counts_pause), self.born - delivered)
+        return self.born - (message.answered if counts_pause else max(message.answered, message.resumed))
 
     def check_order(self, message: Message) -> None:
         steps = self.highest.setdefault(message.run.series, [])
@@ -229,35 +282,64 @@ class Reader:
             steps[-1] = message.number, self.signed_at
         else:
             steps.append((message.number, self.signed_at))
+        newest = self.newest[message.run.server] = max(self.newest.get(message.run.server, 0), message.number)
         if max(signed_at, self.owed_from) < message.sent:
             self.wrong[OUT_OF_ORDER].append(message.number)
+        elif signed_at < math.inf:
+            self.count("disorder-after-sign" if signed_at >= message.sent else "disorder-before-subscription")
+        elif newest > message.number:
+            self.count("disorder-across-restart")
         if message.question and message.question.number not in self.seen:
             self.passed.setdefault(message.question, self.signed_at)
 
     def check_delay(self, message: Message) -> None:
-        since = self.oracle.healthy_since
-        start = max(message.sent, since[self.server], since[message.run.server])
-        is_late = self.oracle.now() > start + LONGEST_DELAY
-        if is_late and self.owed_from < message.sent and not message.is_unsafe:
+        now, since = self.oracle.now(), self.oracle.healthy_since
+        if message.sent <= self.owed_from:
+            return
+        delay = now - max(message.sent, since[self.server], since[message.run.server])
+        if delay <= LONGEST_DELAY:
+            if now - message.sent > LONGEST_DELAY:
+                self.count("delay-while-away")
+            elif delay > ON_ITS_WAY:
+                self.count("delay-within-limit")
+        elif message.is_unsafe:
+            self.count("delay-after-kill")
+        else:
             self.wrong[DELAYED].append(message.number)
 
     def lose(self, reason: str, text: str = "") -> None:
         """Takes a sign of loss, which stands for what its causes have lost before it."""
         self.signed_at = self.oracle.now()
-        causes = [cause for cause in self.oracle.causes if reason in cause.reasons and cause.reaches(self)]
+        causes = [cause for cause in self.oracle.causes if reason in cause.signs and cause.reaches(self)]
         self.excuses = self.excuses | dict.fromkeys(causes, self.signed_at)
-        if not causes:
+        if causes:
+            self.count(*(cause.signs[reason] for cause in causes))
+        else:
             self.needless.append(f"{reason} {text}".strip())
 
-    def exempt(self, condition: Callable[[Message], bool], before: float = math.inf) -> None:
-        """Excuses messages without a cause."""
-        self.excuses = self.excuses | {Cause((), condition): before}
+    def exempt(
+        self, condition: Callable[[Message], bool], before: float = math.inf, exception: str | None = None
+    ) -> None:
+        """Excuses messages without a sign. That is an exception if the contract owes them to this reader."""
+        self.excuses = self.excuses | {Cause({}, exception, condition): before}
+
+    def awaits(self, message: Message) -> bool:
+        is_unseen = message.topic == self.topic and message.number not in self.seen
+        return is_unseen and self.owed_from < message.sent
+
+    def causes_of_loss(self, message: Message) -> list[Cause]:
+        return [cause for cause, at in self.excuses.items() if message.sent <= at and cause.can_lose(message)]
 
     def misses(self, message: Message) -> bool:
-        return (
-            message.topic == self.topic and message.number not in self.seen
-            and self.owed_from < message.sent and message.is_owed
-            and not any(message.sent <= at and cause.can_lose(message) for cause, at in self.excuses.items()))
+        return self.awaits(message) and message.is_owed and not self.causes_of_loss(message)
+
+    def count_if_excused(self, message: Message) -> None:
+        if not self.awaits(message):
+            return
+        if message.is_confirmed and not message.is_owed:
+            self.count("lost-with-killed-sender")
+        elif message.is_owed and (names := [each.loss for each in self.causes_of_loss(message) if each.loss]):
+            self.count(*names)
 
     def lacks(self, before: float) -> Iterator[Message]:
         recent = self.oracle.messages[self.judged:]
@@ -275,6 +357,8 @@ class Reader:
             self.check_delay(message)
             if message.number < last.get(message.run, 0):
                 self.wrong["messages were skipped"].append(message.number)
+            else:
+                self.count("lost-at-disconnect")
         self.owed_from = math.inf
 
     def judge(self, before: float) -> None:
@@ -294,4 +378,5 @@ class Reader:
                 self.server, f"{self.name}: {len(numbers)} {text}, such as {numbers[:3]}; the first is of "
                 f"{first.run.server}, {self.oracle.now() - first.sent:.1f} s old")
         while self.judged < len(messages) and messages[self.judged].sent < before:
+            self.count_if_excused(messages[self.judged])
             self.judged += 1

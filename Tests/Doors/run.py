@@ -8,11 +8,13 @@ import argparse
 import os
 import subprocess
 import sys
+from collections import Counter
 from concurrent.futures import ProcessPoolExecutor
 from contextlib import ExitStack
 from itertools import repeat
 from pathlib import Path
 
+import exceptions
 import sequences
 from Bed import Bed
 from cluster import Cluster
@@ -22,13 +24,15 @@ from verdict import passes
 MODULES = "Grapevine", "GrapevineCore", "GrapevineTransport", "GrapevinePlatform", "CGrapevineLinux"
 
 
-def run(options: argparse.Namespace, seed: int | str) -> bool:
+def run(options: argparse.Namespace, seed: int | str) -> tuple[bool, Counter[str]]:
+    """Returns whether the sequence passed, and how often it needed each exception."""
     def play(bed: Bed, oracle: Oracle, ending: ExitStack) -> None:
         cluster = Cluster(bed, oracle, options.reader, seed, options.timeout)
         ending.callback(lambda: [server.discard() for server in cluster.servers])
         sequences.play(cluster, options.released)
 
-    return passes(f"Doors: {seed}", options.build / "grapevine", play)
+    oracle = Oracle()
+    return passes(f"Doors: {seed}", options.build / "grapevine", play, oracle), oracle.exceptions
 
 
 def build_reader(build: Path) -> str:
@@ -61,7 +65,9 @@ def main():
     fixed = options.only or sequences.FIXED
     seeds = fixed if options.seed is None else range(options.seed, options.seed + options.runs)
     with ProcessPoolExecutor(options.jobs, max_tasks_per_child=1) as pool:
-        return int(not all(list(pool.map(run, repeat(options), seeds))))
+        verdicts, counts = zip(*pool.map(run, repeat(options), seeds))
+    print(exceptions.table(sum(counts, Counter())))
+    return int(not all(verdicts))
 
 
 if __name__ == "__main__":

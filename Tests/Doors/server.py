@@ -36,6 +36,7 @@ READERS = {
     "Redis": "news", "listen": "news", "--on message": "deploy",
     "Swift plain": "", "Swift news": "news", "Swift late": "late", "Python listen": "news",
 }
+LISTENERS = "listen", "Python listen"
 
 
 class Kind(NamedTuple):
@@ -82,10 +83,14 @@ class Server:
     def set_health(self, is_healthy: bool) -> None:
         self.oracle.set_health(self.name, is_healthy)
 
-    def permit(self, reason: str, *names: str, before: float = math.inf) -> None:
-        """Permits a sign at some readers until the next verdict, for the messages before a time."""
+    def permit(
+        self, reason: str, exception: str, *names: str, loss: str | None = None, before: float = math.inf
+    ) -> None:
+        """Permits a sign at some readers until the next verdict.
+
+        With the exception `loss`, the sign also stands for the missing messages from before a time."""
         self.oracle.causes.append(Cause(
-            [reason], lambda message: message.sent < before,
+            {reason: exception}, loss, lambda message: bool(loss) and message.sent < before,
             lambda reader: reader.server == self.name and reader.name in names))
 
     # The machine.
@@ -137,16 +142,16 @@ class Server:
 
     def stop(self, number=signal.SIGTERM):
         self.is_serving = False
-        self.set_health(False)
+        self.oracle.will_stop(self.name)
         for reader in self.readers.values():
             reader.recorded_at = now() - 5
-        self.permit("closed", "Redis", before=0)
-        self.permit("disconnected", "Python listen", before=0)
+        self.permit("closed", "closed-at-stop", "Redis")
+        self.permit("disconnected", "disconnected-at-stop", "Python listen")
         if not self.kind.has_data:
-            self.permit("stopped", "--on message", before=0)
+            self.permit("stopped", "commands-dropped-at-stop", "--on message")
         self.end(["agent", "swift"], number)
         self.run.ended = now()
-        self.permit("restart", "listen", "Python listen", before=self.run.ended)
+        self.permit("restart", "restart-gap", *LISTENERS, loss="lost-in-restart-gap", before=self.run.ended)
         self.stop_readers()
         # Other runs follow only the messages that neighbours have announced in time (Docs/messages.md).
         is_linked = self.kind.has_data and number == signal.SIGTERM and self.is_judged
@@ -164,8 +169,8 @@ class Server:
             for name in "--on message", "listen", "Python listen":
                 self.readers[name].forget()
         # An agent keeps only its first messages for a listener that connects later.
-        self.permit("earlier", "listen", "Python listen")
-        self.permit("undated", *READERS, before=0)
+        self.permit("earlier", "earlier-gap-after-agent-start", *LISTENERS, loss="lost-in-earlier-gap")
+        self.permit("undated", "undated-after-agent-start", *READERS)
         self.observers = [
             beside(readiness.observe, self.agent, self.oracle, state)
             for state in readiness.REQUESTS if self.is_judged]
@@ -214,10 +219,11 @@ class Server:
                     reader.lose("lost", str(event))
                 elif event["event"] == "handler" and "missed" in event:
                     reader.lose(event["reason"], str(event))
-            for number, *mark in filter(None, map(str.split, lines)):
-                # A command that outlives a killed agent may find its input empty.
-                if number.isdigit():
-                    reader.take(int(number), *mark)
+            for words in map(str.split, lines):
+                if words and words[0].isdigit():
+                    reader.take(int(words[0]), *words[1:])
+                else:
+                    reader.count("empty-command-input")
 
     def applied(self):
         with contextlib.suppress(FileNotFoundError):
@@ -228,7 +234,8 @@ class Server:
     def start_readers(self, contacts):
         self.built |= {"tuples watch": {}, "Swift watch": {}, "members --watch": {}}
         self.is_warm, self.started_at = False, now()
-        self.permit("subscribedLate", "Swift late", before=self.started_at)
+        self.permit("subscribedLate", "subscribed-late-warning", "Swift late",
+                    loss="lost-before-late-subscription", before=self.started_at)
         for name in self.readers:
             if name == "Redis" or "Swift" in name and not (self.home / "swift-data").exists():
                 self.readers[name].forget()
@@ -324,8 +331,7 @@ class Server:
     def take_member(self, line):
         if "status" in (member := json.loads(line)):
             self.build("members --watch", member["name"], member["status"] == "alive" and member["member"])
-            if member["status"] == "failed":
-                self.oracle.take_failure(self.name, member["name"])
+            self.oracle.take_status(self.name, member["name"], member["status"])
 
     def take_swift(self, line):
         door, kind, *rest = line.split()
@@ -344,5 +350,6 @@ class Server:
             if door == "late":
                 # While it warms up, it is a room that has not opened.
                 started_at = self.started_at
-                self.readers["Swift late"].exempt(lambda message: message.sent >= started_at, now())
+                self.readers["Swift late"].exempt(
+                    lambda message: message.sent >= started_at, now(), "lost-during-warm-up")
                 self.is_warm = True

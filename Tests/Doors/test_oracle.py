@@ -1,7 +1,11 @@
 """The oracle's verdicts on invented histories."""
 
+import re
 import unittest
+from collections import Counter
+from pathlib import Path
 
+from exceptions import EXCEPTIONS, table
 from oracle import DELAYED, LONGEST_DELAY, ON_ITS_WAY, OUT_OF_ORDER, Cause, Oracle, Reader, Run
 from readiness import names_when_ready
 
@@ -37,6 +41,10 @@ class Verdicts(unittest.TestCase):
         for fault in faults:
             self.assertIn(fault, "\n".join(reports))
         reports.clear()
+
+    def expect_exceptions(self, counts: dict[str, int]) -> None:
+        self.assertEqual(dict(self.oracle.exceptions), counts)
+        self.oracle.exceptions.clear()
 
     def test_messages_in_reverse_are_found_if_they_are_ordered(self) -> None:
         self.take(*reversed([self.send(self.one, "none") for _ in range(100)]))
@@ -83,7 +91,7 @@ class Verdicts(unittest.TestCase):
 
     def test_a_sign_needs_a_present_cause_with_its_reason_and_reader(self) -> None:
         self.oracle.will_kill(self.one, [self.survivor])
-        self.oracle.causes.append(Cause(["restart"], lambda _: True, reaches=lambda _: False))
+        self.oracle.causes.append(Cause({"restart": "restart-gap"}, reaches=lambda _: False))
         self.reader.lose("unread")
         self.reader.lose("restart")
         self.oracle.end_causes()
@@ -139,30 +147,97 @@ class Verdicts(unittest.TestCase):
         self.take(second)
         self.expect("1 old messages passed for new")
 
-    def test_the_first_ready_answer_needs_the_tuples_of_servers_that_stayed_healthy(self) -> None:
+    def test_the_first_ready_answer_needs_the_tuples_of_servers_that_kept_running(self) -> None:
         self.oracle.known = {name: {"held tuples": {name}} for name in ("early", "late", "restarted")}
-        self.oracle.set_health("restarted", False)
+        self.oracle.will_stop("restarted")
         self.oracle.set_health("restarted", True)
         self.oracle.take_first_answer("here", "tuple-watch", "held tuples", names_when_ready([
             {"ready": False}, {"key": "early", "value": ""}, {"ready": True}, {"key": "late", "value": ""}]))
-        self.expect("the first ready answer lacks ['late']")
+        self.expect("the first ready answer lacks late")
+        self.expect_exceptions({"ready-without-restarting-server": 1})
+
+    def test_a_restart_of_the_programs_does_not_excuse_their_agent(self) -> None:
+        self.oracle.known = {"one": {"members": {"one", "one-swift"}}}
+        self.oracle.will_stop("one", keeps_agent=True)
+        self.oracle.take_first_answer("here", "members", "members", {"here"})
+        self.expect("lacks one")
 
     def test_only_a_failure_that_a_healthy_server_sees_excuses_a_missing_member(self) -> None:
         self.oracle.known = {name: {"members": {name}} for name in ("one", "other")}
         self.oracle.set_health("here", False)
+        self.oracle.take_status("here", "one", "failed")
+        self.oracle.take_status("one", "other", "failed")
         self.oracle.take_first_answer("here", "members", "members", set())
-        self.oracle.take_failure("here", "one")
-        self.oracle.take_failure("one", "other")
-        self.expect("lacks ['one']")
+        self.expect("lacks one")
+        self.expect_exceptions({"ready-without-failed-member": 1})
 
-    def test_a_paused_server_is_excused_only_once_it_has_been_declared_failed(self) -> None:
+    def test_a_failure_excuses_no_other_member_of_the_server(self) -> None:
+        self.oracle.known = {"one": {"members": {"one", "one-swift"}, "held tuples": {"k-held"}}}
+        self.oracle.take_status("other", "one-swift", "failed")
+        self.oracle.take_first_answer("here", "members", "members", set())
+        self.oracle.take_first_answer("here", "tuple-list", "held tuples", set())
+        self.expect("lacks one", "lacks k-held")
+
+    def test_a_paused_server_is_excused_only_while_it_counts_as_failed(self) -> None:
+        """Members learn of a failure, and of the return, at different times."""
         self.oracle.known = {"paused": {"members": {"paused"}}}
-        self.oracle.interrupt("paused")
-        self.oracle.take_first_answer("early", "members", "members", set())
-        self.time += 2
-        self.oracle.take_failure("other", "paused")
-        self.oracle.take_first_answer("late", "members", "members", set())
-        self.expect("early: members: the first ready answer lacks ['paused']")
+        self.oracle.set_health("paused", False)
+        for server, status in (
+            ("early", "suspect"), ("just before", "failed"), ("during", "alive"), ("just after", "alive"),
+            ("late", "alive"),
+        ):
+            self.oracle.take_first_answer(server, "members", "members", set())
+            self.time += 1
+            self.oracle.take_status("other", "paused", status)
+            self.time += 1
+        self.expect("early: members: the first ready answer lacks paused", "late: members")
+        self.expect_exceptions({"ready-near-failure": 2, "ready-without-failed-member": 1})
+
+    # The counters of exceptions.
+
+    def test_a_faultless_history_needs_no_exception(self) -> None:
+        self.take(*[self.send(run) for run in (self.one, self.other, self.one)])
+        self.expect()
+        self.expect_exceptions({})
+
+    def test_a_kill_counts_its_signs_and_each_lost_message_once(self) -> None:
+        """No protocol can deliver a message of which the only copy was in a killed process."""
+        self.oracle.messages[self.send(self.one)].has_spread = False
+        self.send(self.one)
+        self.oracle.will_kill(self.one, [self.survivor])
+        self.reader.lose("lost")
+        self.expect()
+        self.expect()
+        self.expect_exceptions(
+            {"gap-after-kill": 1, "lost-with-killed-sender": 1, "lost-in-flight-at-kill": 1})
+
+    def test_a_message_that_waited_in_a_paused_agent_is_new_for_a_later_member(self) -> None:
+        """No other member can know the message before its sender resumes."""
+        self.oracle.messages[number := self.send(self.one)].has_spread = False
+        paused_at = self.tick()
+        self.time += 2 * ON_ITS_WAY
+        self.reader.forget()
+        self.oracle.will_resume(self.one, paused_at)
+        self.take(number)
+        self.expect()
+        self.expect_exceptions({"queued-during-pause": 1})
+
+    def test_a_released_agent_counts_for_no_exception(self) -> None:
+        self.oracle.unjudged.add("here")
+        self.oracle.will_kill(self.one, [self.survivor])
+        self.reader.lose("lost")
+        self.expect_exceptions({})
+
+    def test_the_listed_exceptions_are_those_that_the_code_names(self) -> None:
+        with self.assertRaises(ValueError):
+            self.reader.count("unlisted")
+        files = "oracle.py", "server.py", "events.py", "cluster.py", "traffic.py"
+        code = "".join(Path(__file__).with_name(file).read_text() for file in files)
+        self.assertEqual(set(EXCEPTIONS) - set(re.findall(r'"([a-z-]+)"', code)), set())
+
+    def test_the_table_shows_unused_exceptions_too(self) -> None:
+        rows = [line.split() for line in table(Counter({"restart-gap": 3})).splitlines()[1:]]
+        self.assertEqual(rows, [["3" if name == "restart-gap" else "0", name] for name in EXCEPTIONS])
 
 
 if __name__ == "__main__":

@@ -74,6 +74,7 @@ def flood(server: Server, topic: str, length: int, total: int, readers: Sequence
         due = now() + BURST_BYTES / FLOOD_RATE
         previous.append(burst(server, topic, length, BURST_BYTES // length))
         if not holds(have_kept_up, end - now()) or now() > end:
+            server.oracle.count("all", "backlog-cut-short")
             return print(f"Doors: {server.cluster.seed}: a slow flood ends after {len(previous)} MB.")
         time.sleep(max(0, due - now()))
 

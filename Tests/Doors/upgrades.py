@@ -275,7 +275,8 @@ GROUPS: dict[str, dict[str, Callable[[str, Bed, Oracle], None]]] = {
 
 
 def play(old: str, new: str, group: str, name: str) -> bool:
-    return passes(f"Upgrade: {name}", new, lambda bed, oracle, _: GROUPS[group][name](old, bed, oracle))
+    sequence = GROUPS[group][name]
+    return passes(f"Upgrade: {name}", new, lambda bed, oracle, _: sequence(old, bed, oracle), Oracle())
 
 
 def main() -> int:

@@ -14,9 +14,9 @@ from oracle import Oracle
 Play = Callable[[Bed, Oracle, ExitStack], None]
 
 
-def passes(title: str, program: str, play: Play) -> bool:
+def passes(title: str, program: str, play: Play, oracle: Oracle) -> bool:
     """Needs a process of its own, since it takes the exceptions of all threads."""
-    start, oracle = now(), Oracle()
+    start = now()
 
     def note(error: BaseException | None) -> None:
         oracle.faults.append(f"{oracle.event}: {''.join(traceback.format_exception(error))}")
