@@ -1,19 +1,26 @@
 """What happens to a server. Each event returns when all servers that remain run again."""
 
 import contextlib
+import itertools
 import math
+import random
 import signal
 import time
 from collections.abc import Callable, Iterator
 
 import traffic
-from Bed import Direction, beside, now, until
+from Bed import Direction, beside, holds, now, until
 from cluster import Cluster
-from oracle import LONGEST_DELAY
+from oracle import LONGEST_DELAY, ON_ITS_WAY
 from server import Kind, Server
 
 Event = Callable[[Cluster, Server], None]
 Absence = Callable[[Server], contextlib.AbstractContextManager[None]]
+
+# The agent and the Swift program share their server's link, and each may fetch its own copy of a message.
+MEMBERS_PER_SERVER = 2
+# The share of a slow link that new messages use while a backlog is fetched.
+LIVE_SHARE = 0.375
 
 
 # Restarts.
@@ -188,24 +195,68 @@ def long_cut_after_a_hole(cluster: Cluster, server: Server) -> None:
 
 # Much traffic.
 
+def miss_backlog(
+    cluster: Cluster, server: Server, sender: Server, topic: str, lengths: Iterator[int], megabytes: int,
+    further_seconds: float = 4
+) -> tuple[int, float]:
+    """Cuts a server off during a flood. Returns the bytes, and the rate at which the others read them.
+
+    No member is expected to fetch faster than that rate, which falls on a busy machine."""
+    judged = [other for other in cluster.others(server) if other.is_judged]
+    readers = [reader for other in judged for reader in other.readers.values()]
+    with cut_off(server):
+        start = now()
+        size = traffic.flood(sender, topic, lengths, megabytes * 1_000_000, readers)
+        rate = size / (now() - start)
+        # As in a long cut, the messages are to come over 4 s late (Docs/limits.md, "Readers").
+        time.sleep(further_seconds)
+    return size, rate
+
+
+def catch_up(server: Server, size: int, spare_rate: float, live: Iterator[object] = iter(())) -> None:
+    """Waits until the readers of a server that has just returned are up to date, or their time is over.
+
+    Meanwhile, it sends the bursts of `live`."""
+    start, deadline = now(), server.oracle.expect_catch_up(server.name, size, spare_rate)
+
+    def is_over() -> bool:
+        next(live, None)
+        before = max(start, now() - ON_ITS_WAY)
+        return not any(reader.is_waiting(before) for reader in server.readers.values())
+
+    outcome = "caught up" if holds(is_over, deadline - start, step=0.1) else "was still behind"
+    if any(reader.needless for reader in server.readers.values()):
+        outcome = "had reported a loss"
+    print(f"Doors: {server.cluster.seed}: {server.name} {outcome} after {now() - start:.0f} s of at most "
+          f"{deadline - start:.0f} s, for {size / 1e6:.0f} MB at {spare_rate / 1e6:.1f} MB/s.", flush=True)
+
+
 def backlog(topic: str, length: int, megabytes: int, further_seconds: float = 4) -> Event:
-    """A cut under a flood. Members keep 64 MiB, and nobody reads the topic `unread`."""
+    """A cut under a flood, and a fast link. Members keep 64 MiB, and nobody reads the topic `unread`."""
     def event(cluster: Cluster, server: Server) -> None:
-        others = cluster.others(server)
-        readers = [reader for other in others if other.is_judged for reader in other.readers.values()]
-        with cut_off(server):
-            traffic.flood(server.chance.choice(others), topic, length, megabytes * 1_000_000, readers)
-            # As in a long cut, the messages are to come over 4 s late (Docs/limits.md, "Readers").
-            time.sleep(further_seconds)
-        # The time for catching up depends on the processors.
-        server.set_health(False)
-        cluster.judge(with_state=False)
-        server.set_health(True)
+        sender, lengths = server.chance.choice(cluster.others(server)), itertools.repeat(length)
+        catch_up(server, *miss_backlog(cluster, server, sender, topic, lengths, megabytes, further_seconds))
     return named(f"backlog of {megabytes} MB in `{topic}`, {length} bytes each,", event)
 
 
+def mixed_backlog(short: int, megabytes: int, megabits: int) -> Event:
+    """A server returns over a slow link, and lacks ordered short messages that wait for large ones.
+
+    The sender continues meanwhile, so the neighbours evict the backlog if the server is too slow."""
+    def event(cluster: Cluster, server: Server) -> None:
+        sender = server.chance.choice(cluster.others(server))
+        lengths = traffic.mixed_lengths(random.Random(server.chance.random()), short)
+        server.site.shape(down=Direction(rate=megabits, queue=200_000))
+        size, flood_rate = miss_backlog(cluster, server, sender, "news", lengths, megabytes)
+        rate = min(flood_rate, megabits * 1e6 / 8 / MEMBERS_PER_SERVER)
+        live = traffic.stream(sender, "news", lengths, LIVE_SHARE * rate)
+        catch_up(server, size, (1 - LIVE_SHARE) * rate, live)
+        server.site.shape()
+    return named(f"backlog of {megabytes} MB behind {megabits} Mbit/s, large and {short} bytes mixed,", event)
+
+
 def large_messages(cluster: Cluster, server: Server) -> None:
-    traffic.burst(server, "news", 1_000_000, 20)
+    traffic.burst(server, "news", [1_000_000] * 20)
 
 
 def backlog_after_large_messages(cluster: Cluster, server: Server) -> None:
@@ -217,14 +268,14 @@ def backlog_after_large_messages(cluster: Cluster, server: Server) -> None:
 
 def restart_after_a_burst(cluster: Cluster, server: Server) -> None:
     """A member that is away needs longer for the old run's messages than for those of the new run."""
-    traffic.burst(server, "news", 10_000, 500)
+    traffic.burst(server, "news", [10_000] * 500)
     restart(cluster, server)
 
 
 def busy_topic(cluster: Cluster, server: Server) -> None:
     """A listener is busy with a few messages, while a topic that nobody reads exceeds any reader's limit."""
-    traffic.burst(server, "news", 100_000, 60)
-    traffic.burst(server, "unread", 20_000, 2_000)
+    traffic.burst(server, "news", [100_000] * 60)
+    traffic.burst(server, "unread", [20_000] * 2_000)
 
 
 # Servers that come and go.

@@ -40,6 +40,7 @@ EXCEPTIONS: dict[str, str] = {
     # Delay.
     "delay-within-limit": "A message between healthy servers takes between 5 and 25 s.",
     "delay-while-away": "A message takes over 25 s, since its sender or its reader was away.",
+    "delay-behind-backlog": "A message takes over 25 s after a return, within the limit for the backlog.",
     "delay-after-kill": "A message takes over 25 s, since its sender was killed while it was spreading.",
     # First ready answers.
     "ready-without-failed-member": "A first answer lacks a member that counts as failed, or its tuples.",

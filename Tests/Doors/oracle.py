@@ -12,6 +12,8 @@
 6. Ordered messages come in their order, or a sign of loss comes first.
 7. Messages between two healthy servers do not wait for a third.
 8. A held tuple is in the map while its program runs, and ends with that program.
+9. A server that returns catches up in at most three times the time that its link needs for the backlog,
+   plus 10 s. It may always take the 25 s of any message. Being slow is no cause for a sign of loss.
 
 exceptions.py lists what the oracle tolerates nevertheless.
 """
@@ -30,10 +32,15 @@ ON_ITS_WAY = 5
 # Chosen here: senders may wait for a member until it has failed, and a newcomer 5 s for history. The
 # shortest timeout for a missing message is 30 s (Docs/limits.md).
 LONGEST_DELAY = 25
+# Chosen here: a margin for headers, repeated requests and congestion control.
+CATCH_UP_FACTOR = 3
+# Chosen here: the seconds in which members form their links again after a partition.
+LINKING = 10
 # Chosen here: members declare a failure at slightly different times. The shortest suspicion lasts 4 s.
 FAILURE_SPREAD = 1.5
 OUT_OF_ORDER = "messages came after later ones, without a sign"
 DELAYED = f"messages between healthy servers took over {LONGEST_DELAY} s"
+SLOW_CATCH_UP = f"messages came late after a return, beyond {CATCH_UP_FACTOR} times what the link needs"
 
 
 @dataclass(eq=False)
@@ -114,6 +121,8 @@ class Oracle:
         self.unjudged: set[str] = set()
         # Since when each server is healthy; infinite while it is not.
         self.healthy_since: dict[str, float] = defaultdict(float)
+        # When each server must have fetched its latest backlog.
+        self.catch_up_deadline: dict[str, float] = {}
         self.numbering, self.counting = threading.Lock(), threading.Lock()
         self.exceptions: Counter[str] = Counter()
         # The members and held tuples that each server had at the last verdict.
@@ -147,6 +156,13 @@ class Oracle:
 
     def set_health(self, server: str, is_healthy: bool) -> None:
         self.healthy_since[server] = self.now() if is_healthy else math.inf
+
+    def expect_catch_up(self, server: str, backlog: int, spare_rate: float) -> float:
+        """Returns the deadline for a server that has just returned and lacks so many bytes.
+
+        `spare_rate` is the bytes a second that each of its members can receive besides new messages."""
+        self.catch_up_deadline[server] = self.now() + LINKING + CATCH_UP_FACTOR * backlog / spare_rate
+        return self.catch_up_deadline[server]
 
     def will_stop(self, server: str, keeps_agent: bool = False) -> None:
         """Records that a server's programs end, so that first answers need not include them."""
@@ -204,6 +220,8 @@ class Oracle:
                 message.resumed = self.now()
 
     def end_causes(self) -> None:
+        """Follows a verdict. The time that a backlog has left unused excuses no delay of a later event."""
+        self.catch_up_deadline = {}
         self.causes = [cause for cause in self.causes if cause.lasts_until > self.now()]
 
 
@@ -296,16 +314,19 @@ class Reader:
         now, since = self.oracle.now(), self.oracle.healthy_since
         if message.sent <= self.owed_from:
             return
+        deadline = self.oracle.catch_up_deadline.get(self.server, -math.inf)
         delay = now - max(message.sent, since[self.server], since[message.run.server])
         if delay <= LONGEST_DELAY:
             if now - message.sent > LONGEST_DELAY:
                 self.count("delay-while-away")
             elif delay > ON_ITS_WAY:
                 self.count("delay-within-limit")
+        elif now <= deadline:
+            self.count("delay-behind-backlog")
         elif message.is_unsafe:
             self.count("delay-after-kill")
         else:
-            self.wrong[DELAYED].append(message.number)
+            self.wrong[SLOW_CATCH_UP if message.sent < deadline else DELAYED].append(message.number)
 
     def lose(self, reason: str, text: str = "") -> None:
         """Takes a sign of loss, which stands for what its causes have lost before it."""

@@ -21,6 +21,7 @@ FIXED: dict[str, Sequence] = {
         (events.new_disk, 1), (events.restart_beside_a_suspect, 0), (events.stop_of_all, 2)]),
     "listeners": ([BARE, FULL], [(events.backlog_after_large_messages, 1)]),
     "commands": ([BARE, FULL], [(events.busy_topic, 1), (events.backlog("deploy", 200_000, 40), 0)]),
+    "slow link": ([FULL, FULL], [(events.mixed_backlog(8_000, 48, 40), 1)]),
     "order": ([PLAIN, PLAIN, BARE], [
         (events.during(events.cut_off, events.restart_after_a_burst), 0),
         (events.long_cut_after_a_hole, 1)]),
@@ -42,7 +43,7 @@ LOADS = [
 
 
 def draw(chance: random.Random) -> Sequence:
-    """Draws eight events: one load, one or two pairs, and a death in half of the sequences."""
+    """Draws nine events: a load, a mixed backlog, one or two pairs, and a death in half of the sequences."""
     def pair() -> Event:
         first = chance.choice([*RESTARTS, events.replacement])
         return chance.choice([
@@ -56,7 +57,9 @@ def draw(chance: random.Random) -> Sequence:
     count = chance.choice([2, 3])
     kinds = [Kind(index == 0 or chance.random() < 0.6, chance.random() < 0.6) for index in range(count)]
     drawn = [*chance.choices(RESTARTS + OTHERS, k=5), pair(), chance.choice([pair(), chance.choice(DEATHS)])]
-    drawn = [*map(on_links, drawn), chance.choice(LOADS)]
+    mixed = events.mixed_backlog(
+        chance.choice([3_000, 8_000, 50_000]), chance.choice([36, 48]), chance.choice([30, 40, 60]))
+    drawn = [*map(on_links, drawn), chance.choice(LOADS), mixed]
     chance.shuffle(kinds)
     chance.shuffle(drawn)
     return kinds, [(event, chance.randrange(6)) for event in drawn]

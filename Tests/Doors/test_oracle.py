@@ -6,7 +6,8 @@ from collections import Counter
 from pathlib import Path
 
 from exceptions import EXCEPTIONS, table
-from oracle import DELAYED, LONGEST_DELAY, ON_ITS_WAY, OUT_OF_ORDER, Cause, Oracle, Reader, Run
+from oracle import (
+    DELAYED, LINKING, LONGEST_DELAY, ON_ITS_WAY, OUT_OF_ORDER, SLOW_CATCH_UP, Cause, Oracle, Reader, Run)
 from readiness import names_when_ready
 
 
@@ -192,6 +193,73 @@ class Verdicts(unittest.TestCase):
             self.time += 1
         self.expect("early: members: the first ready answer lacks paused", "late: members")
         self.expect_exceptions({"ready-near-failure": 2, "ready-without-failed-member": 1})
+
+    # Catching up.
+
+    def come_back(self, backlog: int = 40_000_000) -> None:
+        """At 2 MB a second, the link needs 20 s for the default backlog."""
+        self.time += 50
+        self.oracle.set_health("here", True)
+        self.oracle.expect_catch_up("here", backlog, 2_000_000)
+
+    def test_a_backlog_may_take_three_times_what_the_link_needs(self) -> None:
+        first, second = self.send(self.one), self.send(self.one)
+        self.come_back()
+        self.time += LINKING + 59
+        self.take(first)
+        self.time += 2
+        self.take(second)
+        self.expect(f"1 {SLOW_CATCH_UP}, such as [{second}]")
+        self.expect_exceptions({"delay-behind-backlog": 1})
+
+    def test_a_small_backlog_may_take_as_long_as_any_message(self) -> None:
+        first, second = self.send(self.one), self.send(self.one)
+        self.come_back(backlog=1_000)
+        self.time += LONGEST_DELAY - 1
+        self.take(first)
+        self.time += 2
+        self.take(second)
+        self.expect(f"1 {SLOW_CATCH_UP}, such as [{second}]")
+
+    def test_new_messages_may_wait_behind_a_backlog_only_until_its_deadline(self) -> None:
+        self.come_back()
+        first, second = self.send(self.one), self.send(self.one)
+        self.time += LINKING + 59
+        self.take(first)
+        third = self.send(self.one)
+        self.time += 2
+        self.take(second, third)
+        self.expect(f"1 {SLOW_CATCH_UP}, such as [{second}]")
+
+    def test_a_backlog_excuses_no_delay_at_other_servers(self) -> None:
+        self.come_back()
+        numbers = self.send(self.one), self.send(Run("here"))
+        self.time += LONGEST_DELAY
+        for number in numbers:
+            self.survivor.take(number)
+        self.reader = self.survivor
+        self.expect(f"2 {DELAYED}")
+
+    def test_a_backlog_excuses_no_delay_after_its_verdict(self) -> None:
+        self.come_back()
+        self.oracle.end_causes()
+        number = self.send(self.one)
+        self.time += LONGEST_DELAY
+        self.take(number)
+        self.expect(DELAYED)
+
+    def test_a_gap_while_catching_up_fails_also_before_the_deadline(self) -> None:
+        self.send(self.one)
+        self.come_back()
+        self.reader.lose("lost")
+        self.expect("1 needless signs of loss, with 1 messages missing")
+
+    def test_an_earlier_death_excuses_no_gap_in_a_backlog(self) -> None:
+        self.oracle.will_kill(self.other, [self.survivor], lasts_until=1e9)
+        self.send(self.one)
+        self.come_back()
+        self.reader.lose("lost")
+        self.expect("1 messages were lost without a sign that stands for them")
 
     # The counters of exceptions.
 

@@ -3,9 +3,10 @@
 import contextlib
 import itertools
 import logging
+import math
 import random
 import time
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
 import grapevine
 from Bed import holds, now
@@ -18,7 +19,13 @@ LENGTHS = {30: 150, 700: 40, 5_000: 8, 80_000: 1.5, 300_000: 0.5}
 TOPICS = ["news"] * 3 + ["late", ""] + ["news"] * 3 + ["late", "", "deploy"]
 # The bytes a second of a flood: half of what program.py reads.
 FLOOD_RATE = 5_000_000
-BURST_BYTES = 1_000_000
+# A flood is sent in bursts, each with the bytes of so many seconds.
+BURST_SECONDS = 0.2
+# Messages above 256 KiB travel as transfers.
+LARGE_LENGTHS = 300_000, 2_000_000
+# The share of short messages in the bytes of mixed traffic. In a backlog, they must exceed the 16 MiB that a
+# member holds back while it waits for an earlier message (Docs/limits.md, `order.holdBackBytes`).
+SHORT_SHARE = 0.6
 # On an overloaded machine, a cut would otherwise outlast the five minutes for which members keep messages.
 FLOOD_SECONDS = 90
 
@@ -51,32 +58,55 @@ def send(server: Server, topic: str, length: int) -> None:
         server.oracle.did_send(message, is_confirmed)
 
 
-def burst(server: Server, topic: str, length: int, count: int) -> Message:
+def burst(server: Server, topic: str, lengths: Sequence[int]) -> Message:
     """Sends messages in one call, and returns the last."""
     with server.sending, grapevine.connect(server.agent.control, timeout=server.cluster.timeout) as node:
-        messages = [server.oracle.send(server.run, topic, order(server, topic)) for _ in range(count)]
-        payloads = [payload(message, length) for message in messages]
+        messages = [server.oracle.send(server.run, topic, order(server, topic)) for _ in lengths]
+        payloads = list(map(payload, messages, lengths))
         node.broadcast(topic, *payloads, order=messages[0].order, timeout=server.cluster.timeout)
     for message in messages:
         server.oracle.did_send(message)
     return messages[-1]
 
 
-def flood(server: Server, topic: str, length: int, total: int, readers: Sequence[Reader]) -> None:
-    """Sends so many bytes. It stays close to the readers, so that they keep up on a busy machine too."""
+def mixed_lengths(chance: random.Random, short: int) -> Iterator[int]:
+    """Yields the length of a large message, then those of the short messages behind it, and so on."""
+    while True:
+        yield (large := int(math.exp(chance.uniform(*map(math.log, LARGE_LENGTHS)))))
+        yield from itertools.repeat(short, round(large * SHORT_SHARE / (1 - SHORT_SHARE) / short))
+
+
+def stream(
+    server: Server, topic: str, lengths: Iterator[int], rate: float
+) -> Iterator[tuple[Message, int]]:
+    """Sends so many bytes a second. After each burst, it yields the last message and the bytes so far."""
+    total = 0
+    while True:
+        start, chosen = now(), []
+        while sum(chosen) < rate * BURST_SECONDS:
+            chosen.append(next(lengths))
+        total += sum(chosen)
+        yield burst(server, topic, chosen), total
+        time.sleep(max(0, start + sum(chosen) / rate - now()))
+
+
+def flood(server: Server, topic: str, lengths: Iterator[int], total: int, readers: Sequence[Reader]) -> int:
+    """Sends about so many bytes, and returns how many.
+
+    It stays close to the readers, so that they keep up on a busy machine too."""
     previous: list[Message] = []
-    end = now() + FLOOD_SECONDS
+    bursts, sent, end = stream(server, topic, lengths, FLOOD_RATE), 0, now() + FLOOD_SECONDS
 
     def have_kept_up() -> bool:
         return not any(reader.misses(message) for reader in readers for message in previous[-4:-3])
 
-    for _ in range(total // BURST_BYTES):
-        due = now() + BURST_BYTES / FLOOD_RATE
-        previous.append(burst(server, topic, length, BURST_BYTES // length))
+    while sent < total:
+        last, sent = next(bursts)
+        previous.append(last)
         if not holds(have_kept_up, end - now()) or now() > end:
             server.oracle.count("all", "backlog-cut-short")
-            return print(f"Doors: {server.cluster.seed}: a slow flood ends after {len(previous)} MB.")
-        time.sleep(max(0, due - now()))
+            break
+    return sent
 
 
 def publish(server: Server, chance: random.Random) -> None:
