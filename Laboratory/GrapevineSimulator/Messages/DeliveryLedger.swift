@@ -5,7 +5,8 @@ import GrapevineCore
 /// The account of every message at every member. Members are the numbers of their processes.
 final class DeliveryLedger {
   @exclusivity(unchecked) private(set) var history: MessageHistory = MessageHistory()
-  private var failures: FailureList = FailureList()
+  /// The failures and exceptions that are known before the end.
+  private var verdict: Verdict = Verdict()
   @exclusivity(unchecked) private(set) var deliveries: Int = 0
   @exclusivity(unchecked) private var orderedDeliveries: Int = 0
   @exclusivity(unchecked) private var longestDelay: Nanoseconds = 0
@@ -19,30 +20,27 @@ final class DeliveryLedger {
   /// The latest run of each member.
   @exclusivity(unchecked) private var latest: [Int: Int] = [:]
 
-  func fail(_ kind: MessageFailure, _ example: @autoclosure () -> String) { failures.add(kind, example()) }
+  func fail(_ kind: MessageFailure, _ example: @autoclosure () -> String) {
+    verdict.failures.add(kind, example())
+  }
 
   /// Judges the run once its faults have ended.
-  ///
-  /// - Parameters:
-  ///   - leastRate: Bytes a second that the cluster carries at least; nil when delays are not judged.
-  ///   - isHostile: Whether short delays are excused, and every loss that is reported.
-  /// - Returns: The failures, and the number of messages that members lack and have reported.
-  func judge(leastRate: Double?, roundTrip: Double = 0, logMessages: Int = .max, isHostile: Bool = false) -> (
-    failures: FailureList, reported: Int
-  ) {
-    var failures = failures
-    for inversion in witness.unannounced {
+  func judge(_ limits: RunLimits) -> Verdict {
+    var verdict: Verdict = verdict
+    for inversion in witness.inversions {
+      if let exception = witness.exception(for: inversion) {
+        verdict.exceptions.add(exception)
+        continue
+      }
       let member = history.lives[history.runs[inversion.run].life].member
-      failures.add(
+      verdict.failures.add(
         .disorder,
         "member \(member) got \(history.name(inversion.late)) at \(inversion.time.text), "
           + "after \(history.name(inversion.early))")
     }
-    let reported = MessageVerdict(
-      history, leastRate: leastRate, roundTrip: roundTrip, logMessages: logMessages
-    ).judge(
-      isHostile: isHostile, into: &failures)
-    return (failures, reported)
+    verdict.exceptions.add(.unorderedHistory, count: witness.unorderedHistory)
+    MessageVerdict(history, limits).judge(into: &verdict)
+    return verdict
   }
 
   /// The index of a message in the history; nil when no application sent it.
@@ -139,15 +137,15 @@ extension DeliveryLedger {
     return history.messages[message].run == run || history.lives[history.runs[run].life][message].run == run
   }
 
-  /// The reported losses of messages that a running member had which was no neighbour.
-  var lossesElsewhere: Int {
-    history.lives.indices.reduce(0) { sum, life in
-      sum
-        + history.messages.indices.count {
-          history.lives[life][$0].finding.isElsewhere && !history.lives[life][$0].isHad
-            && history.isDue($0, to: life)
-        }
-    }
+  /// Returns the life of a member's latest run.
+  func life(of member: Int) -> Int? { latest[member].map { history.runs[$0].life } }
+
+  /// Whether another member was connected throughout a time, in the same cluster, and no outage separated the two.
+  func canReach(_ other: Int, from member: Int, during time: ClosedRange<Instant>) -> Bool {
+    guard let run = latest[other].map({ history.runs[$0] }), let life = life(of: member) else { return false }
+    return run.connectedAt <= time.lowerBound && run.end == .never
+      && (history.lives[run.life].cluster == history.lives[life].cluster || history.metAt <= time.lowerBound)
+      && !history.outages.contains { $0.time.overlaps(time) && $0.separates(other, from: member) }
   }
 }
 
@@ -162,12 +160,24 @@ extension DeliveryLedger {
     if shape.order != .unordered, !witness.hasSent(run) {
       witness.open(run, after: savedRuns(before: run, keeps))
     }
-    let message = SentMessage(
+    var message = SentMessage(
       id: id, run: run, shape: shape, queuedAt: time.lowerBound, sentAt: time.upperBound)
     streams[id.origin, default: []].append(history.messages.count)
     history.lives[history.runs[run].life][history.messages.count].isHad = true
+    message.past = witness.didSend(message)
     history.messages.append(message)
-    witness.didSend(message)
+  }
+
+  /// Records that a node has a message that is not due to its application.
+  func didHold(_ message: Int, life: Int, at time: Instant) { history.lives[life][message].heldAt = time }
+
+  /// Records that a life could fetch a missing message now.
+  ///
+  /// - Parameter seconds: The longest pause that does not break the time of an earlier offer.
+  func didOffer(_ message: Int, to life: Int, at time: Instant, continuing seconds: Double) {
+    let earlier: ClosedRange<Instant> = history.lives[life][message].offered ?? time...time
+    history.lives[life][message].offered =
+      (earlier.upperBound.moved(by: seconds) > time ? earlier.lowerBound : time)...time
   }
 
   /// Returns the earlier runs whose messages a run's ordered ones surely follow: it has read them from its data directory.
@@ -209,6 +219,8 @@ extension DeliveryLedger {
     if fate.isHad, !isMarked || !wasKilled(since: fate.run ?? history.messages[message].run, before: run) {
       let first = min(fate.deliveredAt, time).text
       fail(.twice, "\(text), first at \(first); \(isMarked ? "marked, but not killed" : "not marked")")
+    } else if fate.isHad {
+      verdict.exceptions.add(.repeatedAfterKill)
     }
     witness.didDeliver(message, at: run, isRepeated: fate.isHad, past: past, time: time)
     history.lives[life][message].deliveredAt = min(fate.deliveredAt, time)
@@ -233,6 +245,8 @@ extension DeliveryLedger {
   ) {
     guard let run = latest[member] else { return }
     let life = history.runs[run].life
+    history.lives[life].firstLosses[origin] = min(
+      history.lives[life].firstLosses[origin] ?? .max, numbers.lowerBound)
     if let first = streams[origin]?.first {
       witness.didLose(from: history.messages[first].run, at: run, time: time)
     }
@@ -251,6 +265,8 @@ extension DeliveryLedger {
       let stream = streams[id.origin] ?? []
       return stream.dropFirst(stream.boundary { history.messages[$0].id.sequence >= id.sequence }).first
     }
+    history.orderGaps.append(
+      ReportedOrderGap(life: history.runs[run].life, time: time, passing: message(passing), missing: missing))
     witness.didReportGap(passing: message(passing), missing: message(missing), at: run, time: time)
   }
 }
@@ -269,7 +285,7 @@ extension DeliveryLedger {
   }
 
   func addOrderFigures(to figures: inout OrderCampaignReport) {
-    let late: [OrderWitness.Inversion] = witness.announced
+    let late: [OrderWitness.Inversion] = witness.inversions.filter { witness.exception(for: $0) != nil }
     (figures.announced, figures.judged) = (late.count, orderedDeliveries)
     figures.historic = late.count {
       history.messages[$0.late].sentAt < history.runs[$0.run].connectedAt.moved(by: Self.newcomerPeriod)

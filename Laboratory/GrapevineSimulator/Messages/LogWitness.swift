@@ -6,14 +6,12 @@ import GrapevineCore
 struct GapFinding: Equatable {
   /// Why the gap was needless; nil when it was not.
   var fault: String?
-  /// Whether a running member that was no neighbour had the message.
-  var isElsewhere: Bool = false
+  /// The exceptions without which it would have been needless.
+  var exceptions: [OracleException] = []
 }
 
 /// Knows which messages each run should have in its log.
 struct LogWitness {
-  /// The longest message that logs hold; longer ones are transfers.
-  private static let longestLogged: Int = 256 << 10
   /// The large messages that a member without a budget keeps: "large messages" in Docs/limits.md.
   private static let mostTransfers: Int = 64
   /// The time for which a budget keeps messages: `Configuration.keptBytes`.
@@ -24,18 +22,23 @@ struct LogWitness {
   /// The bytes that a message counts with besides its payload, at most: an entry's share of the default log, or a long topic.
   private static let entryBytes: (plain: Int, topic: Int) = (128, 384)
 
+  /// Seconds for which a member must have been reachable before another member must have linked to it: `gapPatience`.
+  private static let linkTime: Double = 5
+
+  private let limits: RunLimits
   private let plan: MessagePlan
   private let simulation: Simulation
   private let ledger: DeliveryLedger
   /// By member, the messages in the log of its last run, if that ended in order with a data directory.
   private var saved: [Int: Set<Int>] = [:]
-  /// By member, the history that its neighbours had when it joined.
-  private var history: [Int: Set<Int>] = [:]
+  /// By member, the history that its neighbours had when it joined, each message with the reason why it need not fetch it, if any.
+  private var history: [Int: [Int: OracleException?]] = [:]
   /// By member, the present outages that began while it was fetching that history.
   private var interruptions: [Int: Int] = [:]
 
   init(_ plan: MessagePlan, _ simulation: Simulation, _ ledger: DeliveryLedger) {
     (self.plan, self.simulation, self.ledger) = (plan, simulation, ledger)
+    limits = RunLimits(plan)
   }
 
   /// Reads the log of a run that is about to end.
@@ -49,31 +52,38 @@ struct LogWitness {
   mutating func didConnect(_ member: Int) {
     guard history[member] == nil, ledger.isNewcomer(member) else { return }
     let neighbours: [Int] = simulation.neighbours(of: member)
-    var (found, bytes): (Set<Int>, Int) = ([], 0)
-    for message in ledger.history.messages.indices.reversed() {
+    var (found, bytes): ([Int: OracleException?], Int) = ([:], 0)
+    // The newest message that is beyond the sure part of the history.
+    var cut: Int?
+    for message in ledger.history.messages.indices.reversed()
+    where bytes <= plan.configuration.logBytes || cut == nil {
       let shape: Burst.Message = ledger.history.messages[message].shape
       bytes += shape.length + (shape.topic == 0 ? Self.entryBytes.plain : Self.entryBytes.topic)
-      guard bytes <= Self.historyBytes else {
-        // A neighbour that has just joined logs up to 4 MiB of its own history behind the messages of those seconds. It may
-        // link just after this call.
-        let joins: [Instant] = plan.members.indices.filter { $0 != member }.map(ledger.joinedAt).filter {
-          $0 != .never
-        }
-        found = found.filter { index in
-          !joins.contains {
-            ($0.moved(by: -1)...$0.moved(by: 1)).contains(ledger.history.messages[index].sentAt)
-          }
-        }
-        // After a partition, each side logs the other side's messages behind its own. Chosen here: the sides link within 2 s.
-        let cutAt: Instant = ledger.history.messages[message].sentAt
-        for outage in ledger.history.outages where outage.member == nil && outage.time.contains(cutAt) {
-          found = found.filter { ledger.history.messages[$0].sentAt > outage.time.upperBound.moved(by: 2) }
-        }
-        break
+      if bytes > Self.historyBytes { cut = cut ?? message }
+      guard cut == nil || bytes <= plan.configuration.logBytes,
+        neighbours.contains(where: { keeps(message, at: $0) })
+      else { continue }
+      found[message] = .some(cut == nil ? nil : .oldestHistory)
+    }
+    for time in cut.map({ reorderedTimes(for: member, cutAt: ledger.history.messages[$0].sentAt) }) ?? [] {
+      for (message, reason) in found
+      where reason == nil && time.contains(ledger.history.messages[message].sentAt) {
+        found[message] = .reorderedHistory
       }
-      if neighbours.contains(where: { keeps(message, at: $0) }) { found.insert(message) }
     }
     history[member] = found
+  }
+
+  /// Returns the times whose messages may be beyond a newcomer's history, because its neighbours logged older messages after them.
+  private func reorderedTimes(for member: Int, cutAt: Instant) -> [ClosedRange<Instant>] {
+    // A neighbour that has just joined logs up to 4 MiB of its own history behind the messages of those seconds. It may link later.
+    let joins: [Instant] = plan.members.indices.filter { $0 != member }.map(ledger.joinedAt).filter {
+      $0 != .never
+    }
+    // After a partition, each side logs the other side's messages behind its own. Chosen here: the sides link within 2 s.
+    let partitions: [Outage] = ledger.history.outages.filter { $0.member == nil && $0.time.contains(cutAt) }
+    return joins.map { $0.moved(by: -1)...$0.moved(by: 1) }
+      + partitions.map { Instant()...$0.time.upperBound.moved(by: 2) }
   }
 
   /// Returns the newcomers that are fetching history.
@@ -89,7 +99,10 @@ struct LogWitness {
     for member in fetchers {
       interruptions[member]? -= 1
       let holders: [Int] = [member] + simulation.neighbours(of: member)
-      history[member] = history[member]?.filter { message in holders.contains { keeps(message, at: $0) } }
+      for (message, reason) in history[member] ?? [:]
+      where reason == nil && !holders.contains(where: { keeps(message, at: $0) }) {
+        history[member]?[message] = .interruptedHistory
+      }
     }
   }
 
@@ -99,52 +112,78 @@ struct LogWitness {
     if let holder = neighbours.first(where: holders.contains) {
       return GapFinding(fault: "its neighbour \(holder) had it")
     }
-    let faults: [String] = neighbours.compactMap { fault(of: $0, lacking: message) }
-    return GapFinding(fault: faults.first, isElsewhere: !holders.isEmpty)
+    let recently: ClosedRange<Instant> = simulation.now.moved(by: -Self.linkTime)...simulation.now
+    let reachable: Int? = holders.first { ledger.canReach($0, from: member, during: recently) }
+    if let reachable, limits.isFullyLinked {
+      return GapFinding(fault: "member \(reachable) had it, and the cluster is small enough for a link")
+    }
+    let findings: [GapFinding] = neighbours.map { judge(neighbour: $0, lacking: message) }
+    var exceptions: Set<OracleException> = Set(findings.flatMap(\.exceptions))
+    if !holders.isEmpty {
+      exceptions.insert(reachable == nil ? .retainedByUnreachableMember : .retainedByNonNeighbour)
+    }
+    return GapFinding(fault: findings.compactMap(\.fault).first, exceptions: Array(exceptions))
   }
 
-  /// Returns why a neighbour should have a message; nil when it need not.
-  private func fault(of neighbour: Int, lacking message: Int) -> String? {
-    guard hasRoom(for: message, at: neighbour) else { return nil }
+  /// Judges whether a neighbour should have a message.
+  private func judge(neighbour: Int, lacking message: Int) -> GapFinding {
+    let length: Int = ledger.history.messages[message].shape.length
+    guard hasRoom(for: message, at: neighbour, margin: length) else { return GapFinding() }
+    let use: KeptUse = simulation.keptUse(of: neighbour) ?? KeptUse()
+    let (fault, exception): (String, OracleException?)
     if ledger.hasPresentRunTaken(message, at: neighbour) {
-      let use: KeptUse = simulation.keptUse(of: neighbour) ?? KeptUse()
-      return
-        "its neighbour \(neighbour) had dropped it with room left (\(use.messages) messages, \(use.payloadBytes) B)"
+      (fault, exception) = (
+        "had dropped it with room left (\(use.messages) messages, \(use.payloadBytes) B)", nil
+      )
+    } else if saved[neighbour]?.contains(message) == true {
+      // A large message lingers beyond the budget only in the run that has received it.
+      let fits: Bool = use.bytes + length <= plan.members[neighbour].keptBytes ?? .max
+      (fault, exception) = ("had lost it in an orderly restart", fits ? nil : .beyondLimitAtRestart)
+    } else if let reason = history[neighbour]?[message] {
+      // A crash may end the fetching.
+      let isInterrupted: Bool =
+        ledger.history.messages[message].hasLostHolder || interruptions[neighbour, default: 0] > 0
+      (fault, exception) = (
+        "had not fetched it as history", reason ?? (isInterrupted ? .interruptedHistory : nil)
+      )
+    } else {
+      return GapFinding()
     }
-    // A large message lingers beyond the budget only in the run that has received it.
-    let bytes: Int =
-      (simulation.keptUse(of: neighbour)?.bytes ?? 0) + ledger.history.messages[message].shape.length
-    if saved[neighbour]?.contains(message) == true, bytes <= plan.members[neighbour].keptBytes ?? .max {
-      return "its neighbour \(neighbour) had lost it in an orderly restart"
+    // The oldest messages are dropped whole, also for one that is then refused.
+    guard hasRoom(for: message, at: neighbour, margin: MessagePlan.longest) else {
+      return GapFinding(exceptions: [.nearRetentionLimit])
     }
-    // A crash may end the fetching.
-    guard history[neighbour]?.contains(message) == true, !ledger.history.messages[message].hasLostHolder,
-      interruptions[neighbour, default: 0] == 0
-    else {
-      return nil
-    }
-    return "its neighbour \(neighbour) had not fetched it as history"
+    return exception.map { GapFinding(exceptions: [$0]) }
+      ?? GapFinding(fault: "its neighbour \(neighbour) \(fault)")
   }
 
   private func keeps(_ message: Int, at member: Int) -> Bool {
-    let sent: SentMessage = ledger.history.messages[message]
-    return simulation.keeps(sent.id, isLarge: sent.shape.length > Self.longestLogged, at: member)
+    simulation.keeps(ledger.history.messages[message], at: member)
   }
 
   /// Whether a member could keep a message beside all that it has.
-  private func hasRoom(for message: Int, at member: Int) -> Bool {
+  ///
+  /// - Parameter margin: The bytes of its retention limit that must be free.
+  private func hasRoom(for message: Int, at member: Int, margin: Int) -> Bool {
     guard let use = simulation.keptUse(of: member) else { return false }
     let (sent, limits): (SentMessage, Configuration) = (ledger.history.messages[message], plan.configuration)
     let age: Nanoseconds = simulation.now.since(sent.sentAt)
-    // The oldest messages are dropped whole, also for one that is then refused, and a log leaves the end of its ring unused.
     if let budget = plan.members[member].keptBytes, age < Self.lifetime,
-      use.bytes + MessagePlan.longest < min(budget, plan.members[member].agent?.budget ?? .max)
+      use.bytes + margin < min(budget, plan.members[member].agent?.budget ?? .max)
     {
       return true
     }
+    // A log leaves the end of its ring unused.
     let isInLog: Bool =
-      use.payloadBytes + 2 * Self.longestLogged < limits.logBytes && use.messages + 1 < limits.logMessages
-    guard sent.shape.length > Self.longestLogged else { return isInLog }
+      use.payloadBytes + 2 * limits.loggedLimit < limits.logBytes && use.messages + 1 < limits.logMessages
+    guard sent.shape.length > limits.loggedLimit else { return isInLog }
     return isInLog && use.largeMessages < Self.mostTransfers && age < TransferRules().linger.asNanoseconds
+  }
+}
+
+extension Simulation {
+  /// Whether a member retains a message, including the content of a large message.
+  func keeps(_ message: SentMessage, at member: Int) -> Bool {
+    keeps(message.id, isLarge: message.shape.length > configuration.loggedLimit, at: member)
   }
 }

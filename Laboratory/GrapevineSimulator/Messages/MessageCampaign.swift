@@ -16,8 +16,10 @@ package struct MessageCampaign: Campaign {
   package var drawsLinks: Bool = true
   /// Whether the seed also draws quiet spells, relays, wrong clocks and the like.
   package var drawsHardships: Bool = true
-  /// Whether it draws deploys, meetings, successions and tides after those.
+  /// Whether it draws deploys, meetings, successions and tides after those, or a backlog instead of them all.
   package var drawsOperations: Bool = true
+  /// Whether every seed draws a member that returns over a slow link to a backlog of small and large messages.
+  package var isBacklog: Bool = false
   /// Whether it is a small and short run, for tests.
   package var isShort: Bool
   /// Rules that are left out on purpose.
@@ -29,10 +31,21 @@ package struct MessageCampaign: Campaign {
     self.isShort = isShort
   }
 
+  /// Its options besides the seed.
+  package var options: String { isBacklog ? " --backlog" : isShort ? " --short" : "" }
+
   /// Runs it.
   ///
   /// - Parameter log: Told the conditions, the faults and all reports of the nodes, when it is wanted.
   package func run(log: ((String) -> Void)?) throws(ConfigurationError) -> MessageReport {
+    var plan: MessagePlan = drawPlan()
+    plan.configuration.ablations = ablations
+    return try MessageRun(plan, seed: seed, log: log).play()
+  }
+
+  private func drawPlan() -> MessagePlan {
+    let drawsAll: Bool = !isShort && drawsLinks && drawsHardships && drawsOperations
+    if isBacklog || drawsAll && MessagePlan.drawsBacklog(seed: seed) { return MessagePlan(backlog: seed) }
     var plan = MessagePlan(
       seed: seed, isShort: isShort, access: DrawnNetwork(seed: seed, isUsed: drawsLinks),
       hasHardships: drawsHardships)
@@ -41,8 +54,7 @@ package struct MessageCampaign: Campaign {
       plan.drawSuccessions()
       plan.drawTides()
     }
-    plan.configuration.ablations = ablations
-    return try MessageRun(plan, seed: seed, log: log).play()
+    return plan
   }
 }
 
@@ -54,8 +66,12 @@ package enum MessageFailure: String, CaseIterable, Sendable {
   case silentLossAtRestart = "missed in silence over a restart"
   case lossWhileHealthy = "lost at a healthy member"
   case needlessLoss = "lost though a log could have had it"
+  case lossBySlowness = "lost by fetching too slowly"
+  case lateGap = "gap reported too late"
   case lossAtLeave = "lost at a leave without a notice"
   case disorder = "out of order without an orderGap"
+  case needlessOrderGap = "orderGap without a reason"
+  case slowCatchUp = "caught up too slowly"
   case stall = "stalled at a healthy member"
   case unheard = "unheard between running members"
   case stuck = "stuck"
@@ -74,8 +90,8 @@ package struct MessageReport: CampaignReport, Equatable {
   package var deliveries: Int = 0
   /// Messages that a member lacks and has reported.
   package var reportedLosses: Int = 0
-  /// Those of them that a running member had which was no neighbour.
-  package var lossesElsewhere: Int = 0
+  /// The exceptions that the oracles have used.
+  package var exceptions: ExceptionCounts = ExceptionCounts()
   /// Deliveries that were marked as possible repetitions and were none.
   package var needlessMarks: Int = 0
   /// Messages from before a member's join that its gaps named.

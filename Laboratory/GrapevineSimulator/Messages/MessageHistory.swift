@@ -13,6 +13,8 @@ struct SentMessage {
   var sentAt: Instant
   /// Whether a node that had it was killed, or left with a notice.
   var hasLostHolder: Bool = false
+  /// By run, the number of the last causal message that its sender had seen; empty unless it is causal.
+  var past: [UInt64] = []
 }
 
 /// One run of a member's node.
@@ -46,6 +48,13 @@ struct Fate {
   /// When a gap or a failed transfer named it, and what the logs showed then.
   var reportedAt: Instant = .never
   var finding: GapFinding = GapFinding()
+  /// When the node was first seen to have it or to have skipped it. Only for messages that are not due to the application.
+  var heldAt: Instant = .never
+  /// The last unbroken time in which it was missing, and a member that this member could ask retained it.
+  var offered: ClosedRange<Instant>?
+
+  /// When the member stopped waiting for it.
+  var settledAt: Instant { deliveredAt != .never ? deliveredAt : min(reportedAt, heldAt) }
 }
 
 /// The runs of a member that share a data directory; one run of a member without.
@@ -58,6 +67,8 @@ struct MemberLife {
   var runs: [Int] = []
   /// When it first became a member.
   var joinedAt: Instant = .never
+  /// By sender, the lowest number that a gap named.
+  var firstLosses: [MemberID: UInt64] = [:]
   private var fates: [Fate] = []
 
   init(member: Int, topics: Set<Int>) {
@@ -79,6 +90,14 @@ struct Outage {
   /// The member that was paused; nil for a partition.
   var member: Int?
   var time: ClosedRange<Instant>
+  /// By member, its side of a partition. Further members are on side 0.
+  var sides: [Int] = []
+
+  /// Whether it keeps two members from talking to each other.
+  func separates(_ one: Int, from other: Int) -> Bool {
+    if let member { return member == one || member == other }
+    return (one < sides.count ? sides[one] : 0) != (other < sides.count ? sides[other] : 0)
+  }
 }
 
 /// The facts of a run. Messages are in the order of their sending.
@@ -87,15 +106,33 @@ struct MessageHistory {
   var runs: [MemberRun] = []
   var lives: [MemberLife] = []
   var outages: [Outage] = []
+  var orderGaps: [ReportedOrderGap] = []
   /// When two clusters became one.
   var metAt: Instant = .never
 
   /// Whether a message is promised to a life: it was a member when another one sent it, and has heard its topic since.
   func isDue(_ message: Int, to life: Int) -> Bool {
+    isAfterJoin(message, of: life)
+      && lives[life].topics[messages[message].shape.topic] ?? .never <= messages[message].sentAt
+  }
+
+  /// Whether another member sent a message while a life was a member of the same cluster.
+  func isAfterJoin(_ message: Int, of life: Int) -> Bool {
     let (sender, sentAt): (Int, Instant) = (runs[messages[message].run].life, messages[message].sentAt)
     return sender != life && lives[life].joinedAt <= sentAt
       && (lives[sender].cluster == lives[life].cluster || metAt <= sentAt)
-      && lives[life].topics[messages[message].shape.topic] ?? .never <= sentAt
+  }
+
+  /// Returns the times in which a life was not connected: before its join, between its runs, and after its end.
+  func downtimes(of life: Int) -> [ClosedRange<Instant>] {
+    var (times, since): ([ClosedRange<Instant>], Instant) = ([], Instant())
+    for run in lives[life].runs.map({ runs[$0] }) {
+      // The founders link before there is any traffic.
+      let isFounder: Bool = times.isEmpty && run.connectedAt < messages.first?.queuedAt ?? .never
+      times.append(since...(isFounder ? since : run.connectedAt))
+      since = run.stop
+    }
+    return since == .never ? times : times + [since...Instant.never]
   }
 
   /// Whether the last run of a life still runs.
@@ -110,9 +147,17 @@ struct MessageHistory {
   }
 }
 
-/// The failures of a run: a count and the first example of each kind.
+/// The failures of a run, and the exceptions that it has used.
+struct Verdict {
+  var failures: FailureList = FailureList()
+  var exceptions: ExceptionCounts = ExceptionCounts()
+  /// The messages that members lack and have reported.
+  var reportedLosses: Int = 0
+}
+
+/// The failures of a run: a count and an example of each kind.
 struct FailureList {
-  private var entries: [MessageFailure: (count: Int, example: String)] = [:]
+  private var entries: [MessageFailure: (count: Int, example: String, severity: Double)] = [:]
 
   var kinds: Set<MessageFailure> { Set(entries.keys) }
 
@@ -123,14 +168,21 @@ struct FailureList {
     }
   }
 
-  mutating func add(_ kind: MessageFailure, _ example: @autoclosure () -> String) {
-    entries[kind, default: (0, example())].count += 1
+  /// Counts a failure. The first one of the greatest severity is the example.
+  mutating func add(_ kind: MessageFailure, severity: Double = 0, _ example: @autoclosure () -> String) {
+    if severity > entries[kind]?.severity ?? -1 {
+      entries[kind] = (entries[kind]?.count ?? 0, example(), severity)
+    }
+    entries[kind]?.count += 1
   }
 }
 
 extension Instant {
   /// The instant so many seconds after the start of a simulation.
   init(second: Double) { self.init(nanoseconds: Nanoseconds((second * 1e9).rounded())) }
+
+  /// The seconds since the start.
+  var second: Double { Double(nanoseconds) / 1e9 }
 
   /// The seconds since the start, to the millisecond.
   var text: String { "\(Double(nanoseconds / 1_000_000) / 1_000) s" }

@@ -157,7 +157,7 @@ struct MessagePlan {
     if hasHardships { drawHardships(isShort: isShort) }
   }
 
-  /// Bytes a second that a healthy cluster carries at least. Chosen here: far below what it does.
+  /// The bytes a second from which a run derives when to stop waiting. Chosen here: far below the rates of `RunLimits`.
   var leastRate: Double {
     let window = 20_000 / (Double(network.delayHigh.asNanoseconds) / 1e9 + access.longestRoundTrip / 2)
     let link = network.bandwidth.map { Double($0.bytesPerSecond) / 10 } ?? .infinity

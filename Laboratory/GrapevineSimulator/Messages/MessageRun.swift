@@ -24,6 +24,8 @@ final class MessageRun {
   private let ledger: DeliveryLedger = DeliveryLedger()
   private let members: MessageMembers
   private let operations: MessageOperator
+  private var arrivals: ArrivalWitness
+  private var limits: RunLimits
   private let log: ((String) -> Void)?
   /// The payload of each message of the history.
   @exclusivity(unchecked) private var payloads: [ArraySlice<UInt8>] = []
@@ -50,6 +52,8 @@ final class MessageRun {
     (self.plan, self.log) = (plan, simulation.timed(log))
     members = MessageMembers(plan, simulation, ledger, log: self.log)
     operations = MessageOperator(simulation, members, ledger)
+    limits = RunLimits(plan)
+    arrivals = ArrivalWitness(simulation, ledger, isFullyLinked: limits.isFullyLinked)
   }
 
   /// Runs until every message is delivered or reported, or the time for that is over.
@@ -61,7 +65,10 @@ final class MessageRun {
     let bytes = plan.bursts.joinedMessages.reduce(0) { $0 + $1.length }
     let limit = Self.patience + Double(bytes) / plan.leastRate + readingTime
     // Repair gets a chance in the end.
-    if plan.isHostile { simulation.at(end) { $0.model = .hostile(loss: 0.02) } }
+    if plan.isHostile {
+      limits.hostileUntil = end
+      simulation.at(end) { $0.model = .hostile(loss: 0.02) }
+    }
     var isOpen: Bool { simulation.now <= end || !isComplete && simulation.now < end.moved(by: limit) }
     // A delivery in the epilogue can make a message owed to the others.
     repeat {
@@ -85,6 +92,7 @@ final class MessageRun {
     for _ in 0..<Int(seconds / MessageMembers.tick) {
       simulation.run(until: simulation.now.moved(by: MessageMembers.tick))
       members.step()
+      arrivals.step()
     }
   }
 
@@ -112,15 +120,11 @@ final class MessageRun {
         .stuck, "member \(member) is \(state) at \(simulation.now.text), and \(count) messages wait")
     }
     var report = MessageReport()
-    let hasSlowReader = plan.members.contains { $0.readRate != nil }
-    let (failures, reported) = ledger.judge(
-      leastRate: hasSlowReader ? nil : plan.leastRate,
-      roundTrip: plan.access.longestRoundTrip, logMessages: plan.configuration.logMessages,
-      isHostile: plan.isHostile)
-    (report.failures, report.broken, report.reportedLosses) = (failures.lines, failures.kinds, reported)
+    let verdict: Verdict = ledger.judge(limits)
+    (report.failures, report.broken) = (verdict.failures.lines, verdict.failures.kinds)
+    (report.reportedLosses, report.exceptions) = (verdict.reportedLosses, verdict.exceptions)
     (report.messages, report.bytes) = (payloads.count, payloads.reduce(0) { $0 + $1.count })
     (report.deliveries, report.faults) = (ledger.deliveries, plan.faults.count)
-    report.lossesElsewhere = reported > 0 ? ledger.lossesElsewhere : 0
     (report.needlessMarks, report.earlyLosses) = (ledger.needlessMarks, ledger.earlyLosses)
     report.order = members.orderFigures
     ledger.addOrderFigures(to: &report.order)
@@ -174,7 +178,7 @@ extension MessageRun {
       simulation.partition(isOneWay: isOneWay) { $0 < groups.count ? groups[$0] : 0 }
       partitionEnd = simulation.now.moved(by: seconds)
       simulation.at(partitionEnd) { $0.heal() }
-      noteOutage(of: nil, seconds: seconds)
+      noteOutage(of: nil, seconds: seconds, sides: groups)
     case .deploy(let order, let absence, let pause):
       operations.deploy(order[...], absence: absence, pause: pause)
     case .meet(let member, let other): operations.meet(member, other)
@@ -183,11 +187,11 @@ extension MessageRun {
     log?("fault: \(fault)")
   }
 
-  private func noteOutage(of member: Int?, seconds: Double) {
+  private func noteOutage(of member: Int?, seconds: Double, sides: [Int] = []) {
     let time = simulation.now...simulation.now.moved(by: seconds)
     end = max(end, time.upperBound)
     members.willCut(until: time.upperBound)
-    ledger.note(Outage(member: member, time: time))
+    ledger.note(Outage(member: member, time: time, sides: sides))
   }
 }
 

@@ -58,12 +58,9 @@ struct OrderWitness {
 
   private var messages: [Message] = []
   private var runs: [Run] = []
-  private var inversions: [Inversion] = []
-
-  /// The inversions that no `orderGap` announced. The events of a step follow its deliveries, so ask after the step.
-  var unannounced: [Inversion] { inversions.filter { !isAnnounced($0) } }
-
-  var announced: [Inversion] { inversions.filter(isAnnounced) }
+  private(set) var inversions: [Inversion] = []
+  /// The deliveries of history that were out of order, where Docs/faults.md promises none.
+  private(set) var unorderedHistory: Int = 0
 
   func clock(of run: Int) -> [UInt64] { runs[run].clock }
 
@@ -81,7 +78,8 @@ struct OrderWitness {
 
   mutating func open(_ run: Int, after earlier: [Int]) { runs[run].followed = earlier }
 
-  mutating func didSend(_ sent: SentMessage) {
+  /// Enters a message, and returns all that it may depend on; nothing unless it is causal.
+  mutating func didSend(_ sent: SentMessage) -> [UInt64] {
     let (run, isCausal) = (sent.run, sent.shape.order == .causal)
     if isCausal { runs[run].clock[entry: run] = sent.id.sequence }
     if isCausal { runs[run].dependencies[entry: run] = sent.id.sequence }
@@ -90,6 +88,7 @@ struct OrderWitness {
       Message(
         run: run, sequence: sent.id.sequence, topic: sent.shape.topic, order: sent.shape.order,
         clock: isCausal ? runs[run].dependencies : [], wholePast: isCausal ? runs[run].wholePast : []))
+    return messages[messages.count - 1].wholePast
   }
 
   mutating func didReportGap(passing: Int?, missing: Int?, at run: Int, time: Instant) {
@@ -134,11 +133,16 @@ struct OrderWitness {
       runs[run].successors[earlier] = index
     }
     guard !isRepeated else { return }
-    if let early = runs[run].successors[message.run], past == nil {
-      inversions.append(Inversion(run: run, early: early, late: index, time: time))
-    }
-    for early in [inStream, inPast == inStream || past != nil && runs[run].hasSkipped ? nil : inPast] {
-      if let early { inversions.append(Inversion(run: run, early: early, late: index, time: time)) }
+    let successors: [(early: Int?, isPromised: Bool)] = [
+      (runs[run].successors[message.run], past == nil), (inStream, true),
+      (inPast == inStream ? nil : inPast, past == nil || !runs[run].hasSkipped),
+    ]
+    for case (let early?, let isPromised) in successors {
+      if isPromised {
+        inversions.append(Inversion(run: run, early: early, late: index, time: time))
+      } else {
+        unorderedHistory += 1
+      }
     }
   }
 
@@ -163,14 +167,16 @@ struct OrderWitness {
       || first.order == .causal && messages[later].wholePast[entry: first.run] >= first.sequence
   }
 
-  /// Whether an inversion was announced. Order may reach a FIFO message only through the next causal one of its topic.
-  private func isAnnounced(_ inversion: Inversion) -> Bool {
-    if isAnnounced(inversion, for: inversion.late) || isBarrierPassed(inversion) { return true }
-    guard messages[inversion.late].order == .fifo else { return false }
+  /// Returns how an inversion was announced; nil if it was not. The events of a step follow its deliveries, so ask after the step.
+  func exception(for inversion: Inversion) -> OracleException? {
+    if isAnnounced(inversion, for: inversion.late) { return .announcedDisorder }
+    if isBarrierPassed(inversion) { return .announcedAtRestart }
+    // Order may reach a FIFO message only through the next causal one of its topic.
+    guard messages[inversion.late].order == .fifo else { return nil }
     let next = (inversion.late..<inversion.early).first {
       messages[$0].order == .causal && follows($0, inversion.late)
     }
-    return next.map { isAnnounced(inversion, for: $0) } ?? false
+    return next.flatMap { isAnnounced(inversion, for: $0) ? .announcedThroughTopic : nil }
   }
 
   /// Whether the two messages are of successive runs, and the later run has gone on without the barrier between them.

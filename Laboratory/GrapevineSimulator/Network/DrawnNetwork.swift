@@ -9,6 +9,8 @@ import GrapevineCore
 struct DrawnNetwork {
   private let kinds: [Kind]
   private let salt: UInt64
+  /// The only process that has a link, if the network was not drawn.
+  private var onlyProcess: Int?
 
   private struct Kind {
     let link: AccessLink
@@ -25,6 +27,11 @@ struct DrawnNetwork {
       return Kind(link: link, shared: generator.chance(0.2) ? Site(link) : nil)
     }
     salt = generator.next()
+  }
+
+  /// Creates a network in which only one process is behind a link.
+  init(_ link: AccessLink, of process: Int) {
+    (kinds, salt, onlyProcess) = ([Kind(link: link, shared: nil)], 0, process)
   }
 
   private static func drawLink(using generator: inout Generator) -> AccessLink {
@@ -44,7 +51,10 @@ struct DrawnNetwork {
   var longestRoundTrip: Double { Double(4 * (kinds.map(\.link.delay).max() ?? 0)) / 1e9 }
 
   /// The bytes a second of the slowest link.
-  var leastRate: Double { kinds.map { Double($0.link.up?.bytesPerSecond ?? .max) }.min() ?? .infinity }
+  var leastRate: Double {
+    kinds.flatMap { [$0.link.up, $0.link.down] }.compactMap { $0.map { Double($0.bytesPerSecond) } }.min()
+      ?? .infinity
+  }
 
   /// The links in words.
   var conditions: [String] {
@@ -58,6 +68,7 @@ struct DrawnNetwork {
 
   /// Returns the site of a process, if it has one. At most eight processes share a link.
   func site(of process: Int) -> Site? {
+    if let onlyProcess { return process == onlyProcess ? Site(kinds[0].link) : nil }
     var generator = Generator(seed: salt &+ UInt64(process))
     let index = generator.below(kinds.count + 1)
     guard index < kinds.count else { return nil }

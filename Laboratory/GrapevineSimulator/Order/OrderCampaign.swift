@@ -62,6 +62,8 @@ public struct OrderCampaignReport: CampaignReport, Equatable {
   public var longestDelay = 0.0
   /// Crashes, leaves and partitions.
   public var faults = 0
+  /// The exceptions that the oracles have used in one run.
+  package var exceptions: ExceptionCounts = ExceptionCounts()
   /// Events handled.
   public var events: UInt64 = 0
   /// The hash of the run.
@@ -117,6 +119,7 @@ extension OrderCampaign {
     var report: OrderCampaignReport = result.order
     (report.failures, report.nodes, report.messages) = (result.failures, plan.founders, result.messages)
     (report.deliveries, report.events, report.trace) = (result.deliveries, result.events, result.trace)
+    report.exceptions = result.exceptions
     report.faults = plan.faults.count { if case .changeTopic = $0.kind { false } else { true } }
     return report
   }

@@ -59,6 +59,8 @@ public struct TupleCampaignReport: CampaignReport, Equatable {
   public var hasLongAbsence = false
   /// Somebody's clock was wrong by more than is allowed.
   public var hasWildClock = false
+  /// The exceptions that the oracle has used.
+  package var exceptions: ExceptionCounts = ExceptionCounts()
   /// Events handled.
   public var events: UInt64 = 0
   /// The hash of the run.

@@ -5,10 +5,14 @@ import GrapevineCore
 extension TupleLedger {
   /// Nothing is shown after its time.
   func checkExpiry(in simulation: Simulation) {
-    for process in seats.indices where seats[process].isRunning && !seats[process].isWild {
+    for process in seats.indices where seats[process].isRunning {
       let time = simulation.timeOfDay(of: process)
       for (key, version) in seats[process].shown {
         guard let expiry = writes[key, version]?.expiresAt, expiry != 0, expiry + 100 < time else { continue }
+        if seats[process].isWild {
+          exceptions.add(.expiryAtWrongClock)
+          continue
+        }
         fail("\(process) still shows \(String(decoding: key, as: UTF8.self)) \(version)", simulation)
       }
     }
@@ -61,6 +65,7 @@ extension TupleLedger {
       let known = members.compactMap { seats[$0].floors[key] }.max()
       guard let known, list.contains(known), let write = writes[key, known] else { continue }
       let expected = expectation(write, known, in: simulation)
+      if expected == nil { exceptions.add(.expiryUndecided) }
       for process in members {
         let present = simulation.tuple(key, at: process)
         guard let expected, present?.version != expected.version else { continue }

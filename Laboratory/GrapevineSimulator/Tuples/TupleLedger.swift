@@ -73,6 +73,7 @@ final class TupleLedger {
   private(set) var changeCount = 0
   private(set) var yields = 0
   private(set) var lateReturns = 0
+  var exceptions: ExceptionCounts = ExceptionCounts()
   var hadWildClock = false
   /// Milliseconds by which clocks that are right differ at most.
   var slack: UInt64 = 0
@@ -236,16 +237,20 @@ extension TupleLedger {
     if record.isTombstone, !write.isRemoval, write.expiresAt == 0, !write.isEphemeral {
       fail("\(process) ends \(name(key)) \(record.version), which lasts", simulation)
     }
-    if record.kind == .expired, !hadWildClock, time + slack < write.expiresAt {
-      fail("\(process) ends \(name(key)) \(record.version) before its time", simulation)
+    if record.kind == .expired, time + slack < write.expiresAt {
+      if hadWildClock {
+        exceptions.add(.expiryAtWrongClock)
+      } else {
+        fail("\(process) ends \(name(key)) \(record.version) before its time", simulation)
+      }
     }
-    guard let floor = seats[process].floors[key], record.version < floor, !seats[process].isWild else {
-      return
-    }
-    if repeatsRemoval(record, of: key, at: seats[process]) { return }
+    guard let floor = seats[process].floors[key], record.version < floor else { return }
+    if repeatsRemoval(record, of: key, at: seats[process]) { return exceptions.add(.olderTombstone) }
     if let removal = seats[process].givenUp[key], record.version < removal,
-      write.isWild || writes[key, removal].map({ $0.isWild || outlasts(write, record.version, $0) }) == true
+      case let isWild = write.isWild || writes[key, removal]?.isWild == true,
+      isWild || writes[key, removal].map({ outlasts(write, record.version, $0) }) == true
     {
+      exceptions.add(isWild ? .returnAfterWrongClock : .returnAfterExpiry)
       lateReturns += 1
       contested.insert(key)
       seats[process].floors[key] = record.version
@@ -277,12 +282,13 @@ extension TupleLedger {
       return fail("\(process) gave up \(name(key)) \(record.version)", simulation)
     }
     seats[process].givenUp[key] = record.version
-    // One dated long ago by a wrong clock is forgotten at once.
-    guard let removal = writes[key, record.version], !seats[process].isWild, !removal.isWild else { return }
+    guard let removal = writes[key, record.version] else { return }
     // "A released tombstone leaves a removed key." A tombstone that was made anew was released before.
     guard removal.isRemoval, record.version.writer.value != .max else { return }
     let date: TupleClock? = simulation.processes[process].node?.pointee.removalDate(of: key)
     if date ?? TupleClock(bits: 0) < record.version.clock {
+      // One dated long ago by a wrong clock is forgotten at once.
+      if seats[process].isWild || removal.isWild { return exceptions.add(.releasedAtWrongClock) }
       fail(
         "\(process) gave up the removal \(record.version) of \(name(key)) without a removed key", simulation)
     }

@@ -76,7 +76,7 @@ extension TupleRun {
     )
     ledger.seats[process].isRunning = true
     let refused = simulation.restart(process, contacts: contacts, recalled: isRecalling ? image : nil)
-    for stored in refused where !stored.isTombstone && !ledger.seats[process].isWild && !ledger.hadWildClock {
+    for stored in refused where !stored.isTombstone {
       ledger.fail("\(process) refused to recall \(stored.tuple.version)", simulation)
     }
     log("\(process) is \(simulation.identity(of: process).map { "\($0)" } ?? "-")")
@@ -307,6 +307,8 @@ extension TupleRun {
     report.yields = ledger.yields
     report.lateReturns = ledger.lateReturns
     report.contested = ledger.contested.count
+    report.exceptions = ledger.exceptions
+    report.exceptions.add(.onlyAgreement, count: ledger.contested.count)
     report.keys = ledger.versions.count
     for process in running {
       let counters = simulation.counters(of: process)

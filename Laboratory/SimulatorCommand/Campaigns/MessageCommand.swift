@@ -12,6 +12,11 @@ enum MessageCommand {
       once, or was reported as lost when no neighbour had retained it.
       """,
     runs: 1_000,
+    options: [
+      Option(
+        name: "--backlog", value: .flag,
+        help: "Only runs in which a member returns over a slow link to a backlog of small and large messages")
+    ],
     notes: "Docs/concepts.md says what is promised, and Docs/simulator.md what is checked.",
     kept: "every run kept every promise", broken: "at least one run broke a promise")
 
@@ -22,7 +27,7 @@ enum MessageCommand {
   }
 
   static func main(_ list: [String]) throws(UsageError) -> Int32 {
-    try CampaignCommand<MessageTally>.main(list, table)
+    try CampaignCommand<MessageTally>.main(list, table) { $0.isBacklog = $1.has("--backlog") }
   }
 }
 
@@ -33,6 +38,7 @@ struct MessageTally: CampaignTally {
   private var total: MessageReport = MessageReport()
   /// The number of runs with each kind of failure.
   private var broken: [MessageFailure: Int] = [:]
+  private var exceptions: ExceptionTotals = ExceptionTotals()
 
   init() {}
 
@@ -41,7 +47,7 @@ struct MessageTally: CampaignTally {
     total.bytes += report.bytes
     total.deliveries += report.deliveries
     total.reportedLosses += report.reportedLosses
-    total.lossesElsewhere += report.lossesElsewhere
+    exceptions.add(report.exceptions)
     total.needlessMarks += report.needlessMarks
     total.earlyLosses += report.earlyLosses
     total.faults += report.faults
@@ -54,10 +60,10 @@ struct MessageTally: CampaignTally {
       ("messages", "\(total.messages), \(total.bytes / 1_000_000) MB"),
       ("deliveries", "\(total.deliveries)"),
       ("lost and reported", "\(total.reportedLosses)"),
-      ("of these, kept elsewhere", "\(total.lossesElsewhere)"),
       ("reported, from before a join", "\(total.earlyLosses)"),
       ("marked, not repeated", "\(total.needlessMarks)"),
     ] + MessageFailure.allCases.compactMap { kind in broken[kind].map { (kind.rawValue, "in \($0) runs") } }
+      + exceptions.rows(OracleException.ofMessages)
   }
 
   func verdict(_ batch: BatchCount) -> String {

@@ -25,11 +25,13 @@ struct OrderTally: CampaignTally {
 
   private var silent = 0
   private var total = OrderCampaignReport()
+  private var exceptions: ExceptionTotals = ExceptionTotals()
 
   init() {}
 
   mutating func add(_ report: OrderCampaignReport) {
     if report.orderGaps == 0 { silent += 1 }
+    exceptions.add(report.exceptions)
     var report = report
     report.failures = []
     total.add(report)
@@ -57,7 +59,7 @@ struct OrderTally: CampaignTally {
           + "\(perMessage(total.vectorBytes)), with \(Fixed.text(members, decimals: 1)) members on average"
       ),
       ("longest delay", "\(Fixed.text(total.longestDelay, decimals: 1)) s"),
-    ]
+    ] + exceptions.rows(OracleException.ofMessages)
   }
 
   func verdict(_ batch: BatchCount) -> String {

@@ -27,10 +27,12 @@ struct TupleTally: CampaignTally {
   private var longAbsences = 0
   private var wildClocks = 0
   private var lastComparisons: UInt64 = 0
+  private var exceptions: ExceptionTotals = ExceptionTotals()
 
   init() {}
 
   mutating func add(_ report: TupleCampaignReport) {
+    exceptions.add(report.exceptions)
     total.writes += report.writes
     total.changes += report.changes
     total.yields += report.yields
@@ -59,7 +61,7 @@ struct TupleTally: CampaignTally {
         "\(total.comparisons), \(total.comparisonsFailed) given up; \(total.streams) whole maps"
       ),
       ("in the last minute", "at most \(lastComparisons) comparisons by one node"),
-    ]
+    ] + exceptions.rows(OracleException.ofTuples)
   }
 
   func verdict(_ batch: BatchCount) -> String {

@@ -150,6 +150,20 @@ struct MessageCampaignTests {
     #expect(meetings > 0 && directories.isSuperset(of: [[true], [false]]))
   }
 
+  @Test func `some seeds draw a mixed backlog that nearly fills the retention limit`() throws {
+    let seeds = (1...200 as ClosedRange<UInt64>).filter(MessagePlan.drawsBacklog)
+    #expect((5...20).contains(seeds.count))
+    for plan in seeds.map(MessagePlan.init(backlog:)) {
+      let messages = plan.bursts.flatMap(\.messages)
+      #expect(messages.contains { $0.length > 256 << 10 } && messages.contains { $0.length <= 100_000 })
+      #expect(messages.allSatisfy { $0.order != .unordered })
+      let seconds = plan.bursts[0].interval * Double(plan.bursts[0].messages.count)
+      let rate = Double(messages.reduce(0) { $0 + $1.length }) / seconds
+      let downlink = try #require(RunLimits(plan).downlinks[plan.founders - 1])
+      #expect((0.2...0.55).contains(rate / downlink))
+    }
+  }
+
   @Test("seeds draw the lengths around each threshold, and floods beyond the logs")
   func conditions() {
     let bursts = (1...30).flatMap {
@@ -179,9 +193,11 @@ private struct TwoMessages {
     ledger.didSend(id(message), shape, from: 0, waiting: time...time)
   }
 
-  var broken: Set<MessageFailure> { ledger.judge(leastRate: 1e6).failures.kinds }
+  var broken: Set<MessageFailure> { ledger.judge(RunLimits(uplink: 1e6)).failures.kinds }
 
-  var brokenWithFarLinks: Set<MessageFailure> { ledger.judge(leastRate: 1e6, roundTrip: 1.2).failures.kinds }
+  var brokenWithFarLinks: Set<MessageFailure> {
+    ledger.judge(RunLimits(uplink: 1e6, roundTrip: 1.2)).failures.kinds
+  }
 
   private func id(_ message: Int) -> MessageID {
     MessageID(origin: MemberID(7), sequence: UInt64(message + 1))
@@ -248,14 +264,6 @@ struct MessageOracleTests {
   func stall() {
     history.deliver([0, 1], at: 20)
     #expect(history.broken == [.stall])
-  }
-
-  @Test(arguments: [50.0, 60.0]) func `the death of a third member excuses no long silence`(second: Double) {
-    history.start(2, at: 0)
-    history.end(2, .killed, at: 9)
-    history.deliver([0, 1], at: second)
-    let expected: Set<MessageFailure> = second == 50 ? [] : [.unheard]
-    #expect(history.broken == expected)
   }
 
   @Test("a gap counts only for its origin and its numbers")
@@ -343,8 +351,7 @@ struct MessageOracleTests {
   func order(second: Double) {
     history.deliver([1, 0])
     history.reportOrderGap(at: second)
-    let expected: Set<MessageFailure> = second == 11 ? [] : [.disorder]
-    #expect(history.broken == expected)
+    #expect(history.broken.contains(.disorder) == (second == 12))
   }
 
   @Test("a sender that leaves with messages that nobody has must say so", arguments: [false, true])

@@ -1,0 +1,84 @@
+// Judges whether a member had a reason to deliver a message without its dependencies. "Order" in Docs/faults.md lists the reasons.
+
+import GrapevineCore
+
+/// An `orderGap` that a member reported.
+struct ReportedOrderGap {
+  var life: Int
+  var time: Instant
+  /// The message that was delivered, unless the node itself sent it.
+  var passing: Int?
+  /// The missing message. It stands for all earlier messages of its sender.
+  var missing: MessageID
+}
+
+/// The verdict on the `orderGap` events of a history whose faults have ended.
+struct OrderGapVerdict {
+  /// Seconds for which a member without a timeout waits for a message that no neighbour has announced.
+  private static let longestWait: Double = 120
+
+  private let history: MessageHistory
+  private let limits: RunLimits
+  /// By sender, its messages.
+  private var streams: [MemberID: [Int]] = [:]
+  /// By sender, the first `orderGap` of each life that named one of its messages.
+  private var firstGaps: [MemberID: [Int: ReportedOrderGap]] = [:]
+
+  init(_ history: MessageHistory, _ limits: RunLimits) {
+    (self.history, self.limits) = (history, limits)
+    for (index, message) in history.messages.enumerated() {
+      streams[message.id.origin, default: []].append(index)
+    }
+    for gap in history.orderGaps.reversed() { firstGaps[gap.missing.origin, default: [:]][gap.life] = gap }
+  }
+
+  /// Fails each `orderGap` that has none of the documented reasons.
+  func judge(into verdict: inout Verdict) {
+    for gap in history.orderGaps {
+      if let exception = reason(for: gap) {
+        verdict.exceptions.add(exception)
+        continue
+      }
+      let passing: String = gap.passing.map(history.name) ?? "an internal message"
+      verdict.failures.add(
+        .needlessOrderGap,
+        "member \(history.lives[gap.life].member) got \(passing) at \(gap.time.text), "
+          + "without number \(gap.missing.sequence) of \(gap.missing.origin)")
+    }
+  }
+
+  private func reason(for gap: ReportedOrderGap) -> OracleException? {
+    let life: MemberLife = history.lives[gap.life]
+    if life.firstLosses[gap.missing.origin] ?? .max <= gap.missing.sequence { return .dependencyLost }
+    let stream: [Int] = streams[gap.missing.origin] ?? []
+    if let first = stream.first, !history.isAfterJoin(first, of: gap.life) { return .dependencyIsHistory }
+    let rules: OrderRules = limits.configuration.order
+    let isRetaining: Bool = limits.retainingMembers.contains(life.member)
+    let hasTimeout: Bool = !isRetaining || rules.patience != OrderRules().patience
+    let patience: Double = hasTimeout ? Double(rules.patience.asNanoseconds) / 1e9 : Self.longestWait
+    let sentAt: Instant? = (gap.passing ?? stream.first).map { history.messages[$0].sentAt }
+    if gap.time >= (sentAt ?? Instant()).moved(by: patience) { return .patienceExpired }
+    if rules.holdBackMessages != OrderRules().holdBackMessages || !isRetaining && mayBeFull(at: gap) {
+      return .holdBackFull
+    }
+    let wentOn: Bool = history.lives.indices.contains { other in
+      other != gap.life
+        && (firstGaps[gap.missing.origin]?[other]?.time ?? .never < gap.time
+          || history.lives[other].firstLosses[gap.missing.origin] ?? .max <= gap.missing.sequence)
+    }
+    return wentOn ? .anotherMemberWentOn : nil
+  }
+
+  /// Whether enough messages were waiting to fill half of a hold-back buffer that has grown to its limit.
+  private func mayBeFull(at gap: ReportedOrderGap) -> Bool {
+    var (count, bytes): (Int, Int) = (0, 0)
+    for index in (0..<history.messages.boundary { $0.sentAt > gap.time }).reversed()
+    where history.lives[gap.life][index].settledAt >= gap.time {
+      (count, bytes) = (count + 1, bytes + history.messages[index].shape.length)
+      if count > 4 * limits.configuration.sequenceWindow || bytes > 2 * limits.configuration.logBytes {
+        return true
+      }
+    }
+    return false
+  }
+}
