@@ -116,10 +116,8 @@ extension OrderKeeper {
   /// Whether a held message, or the one that it waits for, was sent before this node joined. Any other message is delivered or
   /// reported, and may only be missing from the last digests.
   private func involvesHistory(_ waiting: HeldMessage, _ streams: borrowing StreamTable) -> Bool {
-    guard !waiting.arrival.traits.contains(.history),
-      let place = streams.place(of: waiting.awaitedOrigin, .reliable)
-    else { return true }
-    return waiting.awaitedSequence <= streams[place].settled.start
+    let start: UInt64? = streams.place(of: waiting.awaitedOrigin, .reliable).map { streams[$0].settled.start }
+    return waiting.arrival.traits.contains(.history) || waiting.awaitedSequence <= start ?? 0
   }
 
   /// Whether an undelivered message is held here, or is known to be at a neighbour.

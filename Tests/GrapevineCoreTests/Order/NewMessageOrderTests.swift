@@ -21,4 +21,25 @@ struct NewMessageOrderTests {
     world.run(2_000)
     #expect(newcomer.texts == ["first", "second", "third"] && newcomer.orderGaps.isEmpty)
   }
+
+  @Test func `the first message of a sender is not taken for history at the end of the newcomer period`()
+    throws
+  {
+    let world = World()
+    let members = try world.cluster(3)
+    let newcomer = members[2]
+    world.run(newcomer.node.order.history.newcomerUntil.since(world.now) / World.millisecond - 3)
+    world.isLost = { $0.source == members[0].endpoint && $0.destination == newcomer.endpoint }
+    for slot in members[1].node.links.up where members[1].node.links[slot].peer == newcomer.id.value {
+      _ = members[1].node.broadcasts.tree.onPrune(slot, isLastWayOut: false, now: world.now)
+    }
+    try world.broadcast("question", from: members[0], topic: "", order: .causal)
+    world.run(1)
+    for slot in members[1].node.links.up { members[1].node.broadcasts.tree.graft(slot) }
+    try world.broadcast("answer", from: members[1], topic: "", order: .causal)
+    world.run(1)
+    #expect(newcomer.node.heldBackCount == 1)
+    world.run(2_000)
+    #expect(newcomer.texts == ["question", "answer"] && newcomer.orderGaps.isEmpty)
+  }
 }
