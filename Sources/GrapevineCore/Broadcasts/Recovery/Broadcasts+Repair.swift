@@ -54,11 +54,15 @@ extension Broadcasts {
       << CoarseTime.shift
   }
 
-  /// Returns since when an origin's floor stands still; `never` while a neighbour offers the next message.
+  /// Returns since when an origin's floor stands still; `never` until all neighbours have denied the next message.
   func stalledSince(_ origin: UInt64, _ links: borrowing Links) -> Instant {
     guard let place = streams.place(of: origin, .reliable) else { return Instant() }
     guard recovery[place].isIncomplete else { return streams[place].lastActive }
-    return recovery.hasHolder(place, store, streams, links) ? .never : recovery[place].missingSince
+    let supply: Recovery.Supply = recovery.supply(of: place, store, streams, links)
+    let isDenied: Bool =
+      supply.holders.isEmpty
+      && recovery.unanswered(about: place, since: Instant(), supply, streams, links).isEmpty
+    return isDenied ? recovery[place].missingSince : .never
   }
 
   /// Records why a large message is lost.

@@ -470,7 +470,7 @@ extension Recovery {
   }
 
   /// Returns the neighbours that have not said since a time that they lack a stream's first missing message.
-  private func unanswered(
+  func unanswered(
     about place: Int, since: Instant, _ supply: Supply, _ streams: borrowing StreamTable,
     _ links: borrowing Links
   ) -> SlotSet {
@@ -515,7 +515,7 @@ extension Recovery {
     let end: Instant = rule.waitEnd(evidence)
     let silent: SlotSet =
       isHasty ? [] : unanswered(about: place, since: now < end ? Instant() : end, supply, streams, links)
-    if isDoomed || now >= end { poll(silent, about: place, streams, digests, now: now) }
+    poll(silent, about: place, streams, digests, now: now)
     guard now < end || silent.isEmpty else {
       // Chosen here: a neighbour that expects the message is asked less and less often.
       let timeout: Nanoseconds = silent.reduce(0) { max($0, digests.pace.answerTime($1, links, now: now)) }
