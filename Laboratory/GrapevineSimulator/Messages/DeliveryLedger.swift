@@ -265,8 +265,13 @@ extension DeliveryLedger {
       let stream = streams[id.origin] ?? []
       return stream.dropFirst(stream.boundary { history.messages[$0].id.sequence >= id.sequence }).first
     }
+    let earliest: Int? = streams[passing.origin]?.last {
+      history.messages[$0].id.sequence <= passing.sequence
+    }
     history.orderGaps.append(
-      ReportedOrderGap(life: history.runs[run].life, time: time, passing: message(passing), missing: missing))
+      ReportedOrderGap(
+        life: history.runs[run].life, time: time, passing: message(passing), earliest: earliest,
+        missing: missing))
     witness.didReportGap(passing: message(passing), missing: message(missing), at: run, time: time)
   }
 }

@@ -8,6 +8,8 @@ struct ReportedOrderGap {
   var time: Instant
   /// The message that was delivered, unless the node itself sent it.
   var passing: Int?
+  /// A message that was sent no later than the delivered one. An internal message may leave long before the message that it precedes.
+  var earliest: Int?
   /// The missing message. It stands for all earlier messages of its sender.
   var missing: MessageID
 }
@@ -34,8 +36,14 @@ struct OrderGapVerdict {
 
   /// Fails each `orderGap` that has none of the documented reasons.
   func judge(into verdict: inout Verdict) {
-    for gap in history.orderGaps {
-      if let exception = reason(for: gap) {
+    let reasons: [OracleException?] = history.orderGaps.map(reason)
+    // A member that stops waiting for one dependency delivers the message, and names all its missing dependencies.
+    var released: [[Int]: OracleException] = [:]
+    for (gap, reason) in zip(history.orderGaps, reasons) {
+      if let reason, let passing = gap.passing { released[[gap.life, passing]] = reason }
+    }
+    for (gap, reason) in zip(history.orderGaps, reasons) {
+      if let exception = reason ?? gap.passing.flatMap({ released[[gap.life, $0]] }) {
         verdict.exceptions.add(exception)
         continue
       }
@@ -56,7 +64,7 @@ struct OrderGapVerdict {
     let isRetaining: Bool = limits.retainingMembers.contains(life.member)
     let hasTimeout: Bool = !isRetaining || rules.patience != OrderRules().patience
     let patience: Double = hasTimeout ? Double(rules.patience.asNanoseconds) / 1e9 : Self.longestWait
-    let sentAt: Instant? = (gap.passing ?? stream.first).map { history.messages[$0].sentAt }
+    let sentAt: Instant? = (gap.earliest ?? stream.first).map { history.messages[$0].sentAt }
     if gap.time >= (sentAt ?? Instant()).moved(by: patience) { return .patienceExpired }
     if rules.holdBackMessages != OrderRules().holdBackMessages || !isRetaining && mayBeFull(at: gap) {
       return .holdBackFull
@@ -70,15 +78,13 @@ struct OrderGapVerdict {
   }
 
   /// Whether enough messages were waiting to fill half of a hold-back buffer that has grown to its limit.
+  ///
+  /// Messages of other topics wait in the buffer too, so all count that were sent after the oldest waiting message.
   private func mayBeFull(at gap: ReportedOrderGap) -> Bool {
-    var (count, bytes): (Int, Int) = (0, 0)
-    for index in (0..<history.messages.boundary { $0.sentAt > gap.time }).reversed()
-    where history.lives[gap.life][index].settledAt >= gap.time {
-      (count, bytes) = (count + 1, bytes + history.messages[index].shape.length)
-      if count > 4 * limits.configuration.sequenceWindow || bytes > 2 * limits.configuration.logBytes {
-        return true
-      }
+    let waiting: Range<Int> = (0..<history.messages.boundary { $0.sentAt > gap.time }).drop {
+      history.lives[gap.life][$0].deliveredAt == .never || history.lives[gap.life][$0].deliveredAt < gap.time
     }
-    return false
+    return waiting.count > 4 * limits.configuration.sequenceWindow
+      || waiting.reduce(0) { $0 + history.messages[$1].shape.length } > 2 * limits.configuration.logBytes
   }
 }
