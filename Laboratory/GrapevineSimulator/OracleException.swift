@@ -10,8 +10,6 @@ package enum OracleException: String, CaseIterable, Sendable {
   case retainedByNonNeighbour = "loss: retained by a non-neighbour"
   /// Only members that were paused, partitioned or had just returned retained the message.
   case retainedByUnreachableMember = "loss: retained by an unreachable member"
-  /// The senders had stopped waiting for this slow member, and another member received the message.
-  case leftBehind = "loss: slow member left behind"
   /// A member crashed with the message, or left with a warning, and all other members with a copy have exited or are absent.
   case holdersGone = "loss: all copies gone"
   /// The sender has exited, and no running member has delivered the message, so nobody can report the gap.
@@ -27,10 +25,6 @@ package enum OracleException: String, CaseIterable, Sendable {
   case nearRetentionLimit = "retention: near the limit"
   /// The neighbour retained a large message beyond its limit, and then restarted.
   case beyondLimitAtRestart = "retention: beyond the limit at a restart"
-  /// The message was in the oldest quarter of a new neighbour's history. Members log messages in different orders.
-  case oldestHistory = "history: oldest quarter"
-  /// Another join or a partition had changed the order of the logs that a new neighbour fetched its history from.
-  case reorderedHistory = "history: reordered by a join or partition"
   /// A crash, a pause or a partition interrupted a new neighbour's fetch of its history.
   case interruptedHistory = "history: fetch interrupted"
 
@@ -54,8 +48,6 @@ package enum OracleException: String, CaseIterable, Sendable {
   case lostEarlierMessage = "delay: waited for a lost message"
   /// In `--order`, a message may take 45 s longer than its traffic needs.
   case delayOnHostileNetwork = "delay: hostile network"
-  /// A gap was reported up to 30 s after the usual two minutes, as when a neighbour is still fetching the message.
-  case extendedWait = "late gap: neighbour still fetching"
 
   // MARK: Duplicates and order
 

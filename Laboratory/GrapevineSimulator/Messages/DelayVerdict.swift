@@ -7,10 +7,8 @@ struct DelayVerdict {
   /// Seconds for which a lost message or a hostile network may delay the messages between two running members: `order.patience` of
   /// nodes without `keptBytes`, and three times `gapPatience`.
   private static let silenceLimit: Double = 45
-  /// Seconds until a gap is reported, and the extension "while a neighbour is still fetching the message": see "Waiting for a missing
-  /// message" in Docs/limits.md.
+  /// Seconds until a gap is reported: see "Waiting for a missing message" in Docs/limits.md.
   private static let gapLimit: Double = 120
-  private static let gapExtension: Double = 30
 
   /// When a member had finished with some messages.
   private struct Completion {
@@ -71,7 +69,6 @@ struct DelayVerdict {
       resumption, fate.offered?.upperBound ?? sent.sentAt, limits.hostileUntil ?? Instant())
     let idle: Double = timetable.idleTime(of: life, from: start, to: fate.reportedAt) - limits.stallLimit
     guard idle > Self.gapLimit else { return }
-    guard idle > Self.gapLimit + Self.gapExtension else { return verdict.exceptions.add(.extendedWait) }
     verdict.failures.add(
       .lateGap, severity: idle,
       "member \(history.lives[life].member) reported \(history.name(message)) at \(fate.reportedAt.text), "

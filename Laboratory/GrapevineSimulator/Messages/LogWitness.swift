@@ -16,9 +16,6 @@ struct LogWitness {
   private static let mostTransfers: Int = 64
   /// The time for which a budget keeps messages: `Configuration.keptBytes`.
   private static let lifetime: Nanoseconds = 300_000_000_000
-  /// The history that a newcomer surely fetches, in bytes. Chosen here: three quarters of its 4 MiB, since messages reach a log in
-  /// another order than they were sent.
-  private static let historyBytes: Int = 3 << 20
   /// The bytes that a message counts with besides its payload, at most: an entry's share of the default log, or a long topic.
   private static let entryBytes: (plain: Int, topic: Int) = (128, 384)
 
@@ -53,37 +50,13 @@ struct LogWitness {
     guard history[member] == nil, ledger.isNewcomer(member) else { return }
     let neighbours: [Int] = simulation.neighbours(of: member)
     var (found, bytes): ([Int: OracleException?], Int) = ([:], 0)
-    // The newest message that is beyond the sure part of the history.
-    var cut: Int?
-    for message in ledger.history.messages.indices.reversed()
-    where bytes <= plan.configuration.logBytes || cut == nil {
+    for message in ledger.history.messages.indices.reversed() {
       let shape: Burst.Message = ledger.history.messages[message].shape
       bytes += shape.length + (shape.topic == 0 ? Self.entryBytes.plain : Self.entryBytes.topic)
-      if bytes > Self.historyBytes { cut = cut ?? message }
-      guard cut == nil || bytes <= plan.configuration.logBytes,
-        neighbours.contains(where: { keeps(message, at: $0) })
-      else { continue }
-      found[message] = .some(cut == nil ? nil : .oldestHistory)
-    }
-    for time in cut.map({ reorderedTimes(for: member, cutAt: ledger.history.messages[$0].sentAt) }) ?? [] {
-      for (message, reason) in found
-      where reason == nil && time.contains(ledger.history.messages[message].sentAt) {
-        found[message] = .reorderedHistory
-      }
+      guard bytes <= plan.configuration.logBytes else { break }
+      if neighbours.contains(where: { keeps(message, at: $0) }) { found[message] = .some(nil) }
     }
     history[member] = found
-  }
-
-  /// Returns the times whose messages may be beyond a newcomer's history, because its neighbours logged older messages after them.
-  private func reorderedTimes(for member: Int, cutAt: Instant) -> [ClosedRange<Instant>] {
-    // A neighbour that has just joined logs up to 4 MiB of its own history behind the messages of those seconds. It may link later.
-    let joins: [Instant] = plan.members.indices.filter { $0 != member }.map(ledger.joinedAt).filter {
-      $0 != .never
-    }
-    // After a partition, each side logs the other side's messages behind its own. Chosen here: the sides link within 2 s.
-    let partitions: [Outage] = ledger.history.outages.filter { $0.member == nil && $0.time.contains(cutAt) }
-    return joins.map { $0.moved(by: -1)...$0.moved(by: 1) }
-      + partitions.map { Instant()...$0.time.upperBound.moved(by: 2) }
   }
 
   /// Returns the newcomers that are fetching history.

@@ -159,14 +159,6 @@ extension MessageVerdict {
         || $0.separates(history.lives[life].member, from: history.lives[sender.life].member)
     }
     let time: ClosedRange<Instant> = sent.sentAt.moved(by: -Self.margin)...reportedAt
-    if away.contains(where: { $0.overlaps(time) }) { return .evictedDuringAbsence }
-    // A slow member "catches up from retained messages, and reports gaps for the rest". That must have served another member.
-    let isLeftBehind: Bool = history.lives[life].runs.contains {
-      history.runs[$0].leftBehindAt <= reportedAt && reportedAt <= history.runs[$0].end
-    }
-    let hasServed: Bool = history.lives.indices.contains {
-      history.isDue(message, to: $0) && history.lives[$0][message].isHad
-    }
-    return limits.hasUnequalMembers && isLeftBehind && hasServed ? .leftBehind : nil
+    return away.contains(where: { $0.overlaps(time) }) ? .evictedDuringAbsence : nil
   }
 }

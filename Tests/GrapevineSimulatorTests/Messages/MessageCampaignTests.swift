@@ -281,42 +281,12 @@ struct MessageOracleTests {
     #expect(history.broken == [.lossWhileHealthy])
   }
 
-  @Test func `a gap at a member that was left behind is allowed only where members are unequal`() {
+  @Test func `a member that was left behind may not lose a message while it is linked`() {
     history.addBystander(withMessages: 2)
-    history.deliver([0])
-    history.reportGap(2...2)
-    history.leaveBehind(at: 21)
-    #expect(history.brokenWithFarLinks == [.lossWhileHealthy])
-    history.leaveBehind(at: 15)
-    #expect(history.brokenWithFarLinks.isEmpty && history.broken == [.lossWhileHealthy])
-  }
-
-  @Test func `a restart ends the excuse of a member that was left behind`() {
-    history.addBystander(withMessages: 2)
-    history.send(2, at: 40)
-    history.leaveBehind(at: 15)
-    history.deliver([0, 1])
-    history.end(1, .left, at: 16)
-    history.start(1, at: 17)
-    history.deliver([2], to: 2, at: 41)
-    history.reportGap(3...3, at: 50)
-    #expect(history.brokenWithFarLinks == [.lossWhileHealthy])
-  }
-
-  @Test func `a member that was left behind may not lose a message that nobody got`() {
-    history.addBystander(withMessages: 1)
     history.deliver([0])
     history.leaveBehind(at: 15)
     history.reportGap(2...2)
-    #expect(history.brokenWithFarLinks.contains(.lossWhileHealthy))
-  }
-
-  @Test func `a member that was left behind may not lose a message that a neighbour has`() {
-    history.addBystander(withMessages: 2)
-    history.deliver([0])
-    history.leaveBehind(at: 15)
-    history.reportGap(2...2, fault: "its neighbour 2 had it")
-    #expect(history.brokenWithFarLinks == [.needlessLoss])
+    #expect(history.brokenWithFarLinks == [.lossWhileHealthy])
   }
 
   @Test("a gap after an absence is allowed where no log could have had the message")

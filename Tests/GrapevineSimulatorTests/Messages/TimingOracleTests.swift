@@ -101,13 +101,12 @@ struct TimingOracleTests {
     #expect(cluster.broken == (eviction == 65 ? [] : [.lossBySlowness]))
   }
 
-  @Test(arguments: [180.0, 210.0, 220.0]) func `a gap must be reported within the documented time`(
+  @Test(arguments: [180.0, 210.0]) func `a gap must be reported within the documented time`(
     second: Double
   ) {
     cluster.isolate(1, from: 10, to: 50)
     cluster.lose(cluster.send(100, at: 20, reaching: [2]), at: second)
-    #expect(cluster.broken == (second == 220 ? [.lateGap] : []))
-    #expect(cluster.verdict.exceptions.uses[.extendedWait] == (second == 210 ? 1 : nil))
+    #expect(cluster.broken == (second == 210 ? [.lateGap] : []))
   }
 
   @Test func `the partition of a third member excuses neither a delay nor a gap`() {
