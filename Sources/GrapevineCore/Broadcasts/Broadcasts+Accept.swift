@@ -226,7 +226,8 @@ extension Broadcasts {
     }
     digests.announce(place, streams, links, now: now)
     digests.didGrow(store, links, now: now)
-    if streams[place].floor < streams[place].knownHigh {
+    // A search also learns of the message that completes it. The next missing message would otherwise inherit its timeout.
+    if streams[place].floor < streams[place].knownHigh || recovery[place].isIncomplete {
       recovery.didReceive(run, streams, digests, links, now: now)
     }
   }

@@ -104,7 +104,7 @@ extension Recovery {
     scheduleRequest(place, at: min(searches[place].requestAt, now + requestGrace(slot, links)))
   }
 
-  /// Handles a run after which messages of its stream are missing.
+  /// Handles a run before or after which messages of its stream are missing.
   mutating func didReceive(
     _ run: borrowing GossipRun, _ streams: borrowing StreamTable, _ digests: borrowing DigestSchedule,
     _ links: borrowing Links, now: Instant
