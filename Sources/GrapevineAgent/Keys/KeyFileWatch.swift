@@ -1,7 +1,9 @@
 // A file of keys that was replaced while the agent runs. It may lock the agent out at its next start.
 
 import GrapevineConsole
+import GrapevinePlatform
 import GrapevineSecurity
+import GrapevineTransport
 
 extension ClusterKeys {
   /// A warning when the file does not have the keys in use; reading it blocks.
@@ -16,19 +18,23 @@ extension ClusterKeys {
 }
 
 extension Agent {
-  /// The time between two checks. Chosen here: whoever replaced the file is still there.
-  private static var keyFileInterval: Duration { .seconds(5) }
+  /// The seconds between two checks. Whoever replaced the file is probably still there.
+  private static var keyFileInterval: UInt32 { 5 }
 
   /// Warns whenever the file begins to differ from the keys in use.
+  ///
+  /// Reading the file may block, so one thread does all checks. It ends with the process.
   func watchKeyFile() {
     guard let keys else { return }
-    Task(executorPreference: loop) { [log] in
+    let error: Int32 = startThread(name: "grapevine-keys", stackBytes: 1 << 20) { [log] in
       var told: String?
-      while (try? await Task.sleep(for: Self.keyFileInterval)) != nil {
-        let warning: String? = await blocking("grapevine-keys") { keys.fileWarning }
+      while true {
+        sleep(Self.keyFileInterval)
+        let warning: String? = keys.fileWarning
         if let warning, warning != told { log.complain(Terminal.printable(warning)) }
         told = warning
       }
     }
+    if error != 0 { log.complain("cannot start a thread, so changes of the key file will not be reported") }
   }
 }
