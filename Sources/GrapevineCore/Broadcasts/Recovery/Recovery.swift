@@ -304,8 +304,7 @@ extension Recovery {
       let offers: SlotSet = supply.others & supply.forgetful
       return offers.isEmpty || isHasty ? supply.hopefuls : offers
     }
-    // An origin with a thin uplink is asked last, even as a parent: its answers would fill its queue.
-    if let origin = tree.sparingOrigin(of: place, streams, links),
+    if let origin = tree.originToSpare(of: place, streams, links),
       case let others = supply.holders - SlotSet(origin) - tree.far(links),
       !others.isEmpty, searches[place].requests.count < Self.fruitlessLimit
     {

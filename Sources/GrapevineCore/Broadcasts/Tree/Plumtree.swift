@@ -282,8 +282,14 @@ extension Plumtree {
 
   /// Returns the neighbours whose announcement shows that the push of a stream's first missing message is lost.
   func pushers(of place: Int, _ streams: borrowing StreamTable, _ links: borrowing Links) -> SlotSet {
-    guard let source = oneHopSource(of: place, streams, links) else { return eager }
-    return source.isCertain ? SlotSet(source.slot) : links.up
+    oneHopSource(of: place, streams, links) == nil ? eager : links.up
+  }
+
+  /// Returns the link to a stream's origin, if other neighbours should be asked first for its first missing message.
+  ///
+  /// A slow uplink would queue the answer. And after one hop, the origin's link has just lost the message, and may lose it again.
+  func originToSpare(of place: Int, _ streams: borrowing StreamTable, _ links: borrowing Links) -> Int? {
+    sparingOrigin(of: place, streams, links) ?? oneHopSource(of: place, streams, links)?.slot
   }
 
   /// Returns the link to a stream's origin, if the first missing message takes one hop.
@@ -531,7 +537,9 @@ extension Plumtree {
   }
 
   /// Returns the link to a stream's origin, while that origin is sparing.
-  func sparingOrigin(of place: Int, _ streams: borrowing StreamTable, _ links: borrowing Links) -> Int? {
+  private func sparingOrigin(of place: Int, _ streams: borrowing StreamTable, _ links: borrowing Links)
+    -> Int?
+  {
     links.up.first { isSparing($0, place, streams, links) }
   }
 
