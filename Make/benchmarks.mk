@@ -6,7 +6,7 @@ FLEET_ARGUMENTS ?=
 
 bench: linux all-packages libpittacus zgossip-peers brokers  ## Measure: Measure, beside C programs and brokers (Linux; BENCH_ARGUMENTS="...")
 	$(RELEASE)
-	-@Scripts/need valgrind binutils
+	-@Scripts/need valgrind binutils openssl
 	$(MAKE) functions
 	@Scripts/need cyclonedds-dev cyclonedds-tools
 	$(MAKE) -C Laboratory/Benchmarks/floor

@@ -1,4 +1,4 @@
-// Agents with a key at the rates that people send, beside a NATS cluster and bare sidecars, which do not encrypt.
+// Agents with a key at the rates that people send, beside NATS clusters with and without TLS, and bare sidecars.
 
 enum SteadyBenchmark {
   private typealias Runs = [SteadyCluster.Outcome]
@@ -40,7 +40,7 @@ enum SteadyBenchmark {
     }
   }
 
-  /// Adds a figure of each system, and the agents' ratio to NATS.
+  /// Adds a figure of each system, and the agents' ratios to NATS.
   private static func add(
     _ id: String, _ rounds: [[Double]], _ reach: Row.Reach, _ note: String, to report: inout Report
   ) {
@@ -51,5 +51,7 @@ enum SteadyBenchmark {
       .ratio(
         id + ".ratio", rounds.map { $0[0] }, rounds.map { $0[1] }, reach: reach, note: "of the NATS cluster's"
       ))
+    report.add(
+      .ratio(id + ".ratioTLS", rounds.map { $0[0] }, rounds.map { $0[2] }, note: "of NATS's with TLS"))
   }
 }

@@ -4,7 +4,7 @@ import GrapevinePlatform
 
 /// Running servers, and the process of their clients.
 final class SteadyCluster {
-  enum Kind: String, CaseIterable { case agents, nats, floor }
+  enum Kind: String, CaseIterable { case agents, nats, natsTLS, floor }
 
   /// What happens to one server: it stops for 0.5 s, or is killed and restarts after 1 s.
   enum Disturbance: String, CaseIterable { case pause, kill }
@@ -28,7 +28,8 @@ final class SteadyCluster {
       defer { System.sleep(nanoseconds: 50_000_000) }
       return try launcher.start(index, contacts: Array(0..<max(1, index)))
     }
-    clients = try Child(System.path(of: "out/floor/steady"), [kind.rawValue] + launcher.ports)
+    let clientKind: Kind = kind == .natsTLS ? .nats : kind
+    clients = try Child(System.path(of: "out/floor/steady"), [clientKind.rawValue] + launcher.ports)
     _ = try clients.answer("ready")
   }
 

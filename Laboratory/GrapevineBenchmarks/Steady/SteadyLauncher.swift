@@ -1,5 +1,7 @@
 // The command lines of the servers of one system.
 
+import GrapevinePlatform
+
 /// Starts servers. Each keeps its ports when it restarts.
 struct SteadyLauncher {
   /// The ports for clients.
@@ -19,6 +21,35 @@ struct SteadyLauncher {
     folder = try TemporaryFolder()
     keys = folder.file("keys")
     if kind == .agents { try Child(agent, ["keygen", keys]).wait() }
+    if kind == .natsTLS { try writeTLSConfiguration() }
+  }
+
+  /// Encrypts the routes between NATS servers. Clients stay unencrypted, like the agents' Redis clients.
+  ///
+  /// Both ends of a route verify the certificate: see "TLS Authentication in clusters" at docs.nats.io.
+  private func writeTLSConfiguration() throws {
+    let certificate: String = folder.file("certificate.pem")
+    let request: String =
+      "req -x509 -nodes -newkey ec -pkeyopt ec_paramgen_curve:P-256 -subj /CN=steady -addext subjectAltName=IP:127.0.0.1"
+    try Child(
+      "/usr/bin/openssl",
+      request.split(separator: " ").map(String.init) + ["-keyout", keys, "-out", certificate]
+    ).wait()
+    guard let file = fopen(folder.file("nats.conf"), "w") else {
+      throw BenchmarkError("cannot write the configuration of NATS")
+    }
+    defer { fclose(file) }
+    fputs(
+      """
+      cluster {
+        tls {
+          cert_file: "\(certificate)"
+          key_file: "\(keys)"
+          ca_file: "\(certificate)"
+        }
+      }
+
+      """, file)
   }
 
   /// Starts a server. An agent joins the first of the contacts, and a NATS server has routes to all of them.
@@ -31,14 +62,15 @@ struct SteadyLauncher {
       return try Child(
         agent,
         ["agent", "--keys", keys, "--control", "none", "--log-level", "error", "--no-deliveries"] + addresses)
-    case .nats:
+    case .nats, .natsTLS:
       let routes: String = contacts.map { "nats://" + peers[$0] }.joined(separator: ",")
       let cluster: [String] = [
         "--cluster_name", "steady", "--cluster", "nats://" + peers[index], "--routes", routes,
       ]
+      let tls: [String] = kind == .natsTLS ? ["-c", folder.file("nats.conf")] : []
       return try Child(
         System.path(of: ".build/brokers/usr/sbin/nats-server"),
-        ["-a", "127.0.0.1", "-p", ports[index], "-l", "/dev/null"] + cluster)
+        ["-a", "127.0.0.1", "-p", ports[index], "-l", "/dev/null"] + cluster + tls)
     case .floor: return try Child(System.path(of: "out/floor/sidecar"), ["\(index)"] + ports)
     }
   }
