@@ -48,10 +48,11 @@ extension Transfers {
     return sample.at + max(250_000_000, 8 * routes.path(parent).roundTrip.least)
   }
 
-  /// Ends a measurement of the parent's rate. If the rest of the message would take over four times as long, turns to a neighbour
+  /// Ends a measurement of the parent's rate. If the rest of the message would take over eight times as long, turns to a neighbour
   /// that has the whole message and may be faster.
   ///
   /// The old parent is stopped. The new parent is asked once the fragments in flight have arrived, so that none arrives twice.
+  /// That pause and the new congestion window cost about two measurements, and the new parent may be no faster.
   mutating func leaveSlowSource(of transfer: Transfer, _ routes: Routes, now: Instant) {
     guard let parent = transfer.parent, let sample = transfer.search.sample,
       now >= sampleEnd(of: transfer, routes)
@@ -61,7 +62,7 @@ extension Transfers {
     guard gained > 0 else { return }
     let rate = SourceRate(bytes: gained * transfer.head.size, since: sample.at, now: now)
     peers[parent].rate = rate
-    guard transfer.count - transfer.received > 4 * gained else { return }
+    guard transfer.count - transfer.received > 8 * gained else { return }
     let holders: SlotSet = (transfer.satisfied & routes.up) - transfer.gone - routes.quiet - SlotSet(parent)
     let faster: Int? = holders.first { slot in
       // While the parent is still receiving, the sender's uplink may be the bottleneck. A second copy would only slow it down.
