@@ -549,6 +549,9 @@ extension Plumtree {
     _ place: Int, _ store: borrowing MessageStore, _ streams: borrowing StreamTable, _ links: borrowing Links
   ) -> UInt64 {
     let bytes: UInt64 = 64 << 10
-    return sparingOrigin(of: place, streams, links) != nil ? max(1, bytes / store.log.meanSize) : .max
+    guard sparingOrigin(of: place, streams, links) != nil else { return .max }
+    // The messages of other senders may be a thousand times as large.
+    let last: UInt64? = store.log.find(stream: place, sequence: streams[place].floor)
+    return max(1, bytes / (last.map { UInt64(store.log[$0].length) + 8 } ?? store.log.meanSize))
   }
 }
