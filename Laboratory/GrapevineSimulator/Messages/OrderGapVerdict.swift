@@ -69,6 +69,15 @@ struct OrderGapVerdict {
     if rules.holdBackMessages != OrderRules().holdBackMessages || !isRetaining && mayBeFull(at: gap) {
       return .holdBackFull
     }
+    let missedAt: Instant =
+      stream.last { history.messages[$0].id.sequence <= gap.missing.sequence }.map {
+        history.messages[$0].sentAt
+      } ?? .never
+    let hasWaited: Bool = gap.time >= missedAt + 2 * limits.configuration.gapPatience.asNanoseconds
+    // A member that has joined since then does not wait for the message either.
+    if hasWaited, history.lives.contains(where: { $0.joinedAt > missedAt && $0.joinedAt < gap.time }) {
+      return .anotherMemberWentOn
+    }
     let wentOn: Bool = history.lives.indices.contains { other in
       other != gap.life
         && (firstGaps[gap.missing.origin]?[other]?.time ?? .never < gap.time
