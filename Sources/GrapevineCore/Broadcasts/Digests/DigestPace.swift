@@ -91,6 +91,10 @@ struct DigestPace: BitwiseCopyable {
   @inline(__always)
   func isRiding(now: Instant) -> Bool { now > treeUntil && isCalm(now: now) }
 
+  /// Whether all messages take one hop, and none was lost of late. Only their senders then need a prompt digest.
+  @inline(__always)
+  func isAllOneHop(now: Instant) -> Bool { now > treeUntil && !isHeavy(now: now) && !isLossy(now: now) }
+
   /// Whether a flood lasts, or has just ended.
   func isFlooded(now: Instant) -> Bool { now < floodUntil }
 

@@ -81,12 +81,12 @@ extension DigestSchedule {
   @inline(__always)
   func dueAt(_ slot: Int) -> Instant { states[slot].digestAt }
 
-  /// Whether a digest is worth adding to a frame: half of its longest delay is over, or the usual delay where digests ride.
+  /// Whether a digest is worth adding to a frame: half of its longest delay is over, or the usual delay after one hop.
   @inline(__always)
   func isHalfDue(_ slot: Int, now: Instant) -> Bool {
     let end = states[slot].digestBy
     guard end != .never else { return false }
-    return pace.isRiding(now: now)
+    return pace.isAllOneHop(now: now)
       ? now >= states[slot].writtenAt + pace.usual : end <= now + pace.delays(now: now).all / 2
   }
 
@@ -97,9 +97,14 @@ extension DigestSchedule {
   ) {
     guard marked != place || markedAt != now, streams[place].level == .reliable else { return }
     (marked, markedAt) = (place, now)
-    let delays = pace.delays(now: now)
+    let prompt: (next: Nanoseconds, all: Nanoseconds) = pace.delays(now: now)
     let isSlowed: Bool = pace.tailDelay(now: now) != .max
+    // In a mesh, prompt digests between all receivers would cost a datagram on every link for each rare message.
+    let isLazy: Bool = place != 0 && pace.isAllOneHop(now: now)
     for slot in links.up {
+      let delays: (next: Nanoseconds, all: Nanoseconds) =
+        isLazy && links[slot].peer != streams[place].origin
+        ? (DigestPace.longest, DigestPace.longest) : prompt
       sets.insert(place, .dirty, on: slot)
       states[slot].digestBy = min(states[slot].digestBy, now + delays.all)
       // Behind a push that may be lost, only a further push delays the digest.
