@@ -103,14 +103,14 @@ def _share_row(id: str, title: str, situation: SharedLink, target: Target) -> Ro
 
 
 def _delay_rows() -> Iterator[Row]:
-    # A second hop doubles a pair's delay. Ten agents with the default view are not fully linked.
+    # A second hop doubles a pair's delay. Ten agents with `--view 5` are not fully linked.
     one_hop = [Target(Figure.DELAY, 1.25), Target(Figure.WORST_PAIR, 1.5)]
     tree = [Target(Figure.DELAY, 3.5), Target(Figure.WORST_PAIR, 7)]
-    for agents, targets in (3, one_hop), (6, one_hop), (10, tree):
+    for agents in 3, 6, 12, 16:
         yield Row(f"delay.{agents}", f"the delay among {agents} agents, 40 ms",
-                  LightTraffic(40, agents), targets)
-    yield Row("delay.10.view15", "the delay among 10 agents with `--view 15`, 40 ms",
-              LightTraffic(40, 10, ("--view", "15")), one_hop)
+                  LightTraffic(40, agents), one_hop)
+    yield Row("delay.10.view5", "the delay among 10 agents with `--view 5`, 40 ms",
+              LightTraffic(40, 10, ("--view", "5")), tree)
 
 
 def _describe(link: Link) -> str:

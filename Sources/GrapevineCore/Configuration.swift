@@ -106,25 +106,39 @@ public struct Configuration: Sendable, Equatable {
   /// The number of neighbours that the node aims for (HyParView's active view size); 1 to 56.
   ///
   /// Default: 5, which is log10(n) + 1 for the 10,000 nodes in the HyParView paper (Leitão et al., DSN 2007
-  /// §5.1).
-  public var viewTarget = 5
+  /// §5.1). Unless the program sets this or `viewCapacity`, the members of a small cluster all link to each
+  /// other instead.
+  public var viewTarget: Int {
+    get { chosenViewTarget ?? 5 }
+    set { chosenViewTarget = newValue }
+  }
 
   /// The maximum number of neighbours; from `viewTarget` to 56.
   ///
   /// Two extra links may stay open while they drain, or while no other path connects their ends.
   ///
-  /// Default: depends on `overlay`. With HyParView it is 5 (Leitão et al., DSN 2007 §5.1), or `viewTarget` if
-  /// that is higher. With SCAMP and the full overlay it is 56, because their views grow with the cluster.
+  /// Default: 15, so that up to 16 members link to each other. Above 20 members, each keeps only `viewTarget`
+  /// neighbours. If the program sets `viewTarget`, chooses another `broadcast` strategy or disables
+  /// `membership`, the default is 5, or `viewTarget` if that is higher. With SCAMP and the full overlay it is
+  /// 56, because their views grow with the cluster.
   public var viewCapacity: Int {
     get {
       if let chosenViewCapacity { return chosenViewCapacity }
-      return if case .hyParView = overlay { max(5, viewTarget) } else { 56 }
+      guard case .hyParView = overlay else { return 56 }
+      return formsMesh ? Reach.meshMembers - 1 : max(5, viewTarget)
     }
     set { chosenViewCapacity = newValue }
   }
 
-  /// The value that the program assigned to `viewCapacity`; nil if it assigned none.
+  /// The values that the program assigned; nil if it assigned none.
+  private var chosenViewTarget: Int?
   private var chosenViewCapacity: Int?
+
+  /// Whether the members of a small cluster link to each other, beyond `viewTarget`.
+  var formsMesh: Bool {
+    chosenViewTarget == nil && chosenViewCapacity == nil && overlay == .hyParView && broadcast == .plumtree
+      && membership != nil
+  }
 
   /// The number of members that the node remembers as replacements for lost neighbours (HyParView's passive
   /// view size).

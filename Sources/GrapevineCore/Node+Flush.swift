@@ -9,9 +9,6 @@ extension Node {
     let first = takeTurn()
     if !broadcasts.pushes.urgent.isEmpty, flushUrgent(now: now, into: &effects) { return true }
     guard !limits.isOn else { return flushByKind(from: first, now: now, into: &effects) }
-    if broadcasts.oneHop.takeHandOver() || lane.isAwake && lane.broadcasts.oneHop.takeHandOver() {
-      for slot in links.up { links[slot].path.openSecondWindow(now: now) }
-    }
     guard !flushLinks(from: first, now: now, into: &effects) else { return true }
     let probed: SlotSet =
       broadcasts.takeProbes(links) | (lane.isAwake ? lane.broadcasts.takeProbes(links) : [])

@@ -112,6 +112,7 @@ struct HorizonTests {
     configuration.streamCapacity = 64
     configuration.sequenceWindow = 256
     configuration.stallLimit = .milliseconds(100)
+    configuration.viewTarget = 5
     return configuration
   }
 

@@ -5,7 +5,7 @@ import GrapevineCore
 extension MessagePlan {
   /// Adds hardships to a plan. Each is drawn by itself, so they also come together.
   mutating func drawHardships(isShort: Bool) {
-    if generator.chance(0.25) { neighbours = 3 }
+    view = generator.pick([3, 5, nil, nil])
     if generator.chance(0.15) { relay = (sender: 1 + generator.below(founders - 1), through: 0) }
     if generator.chance(0.25) { drawQuietSpell() }
     if !isShort, generator.chance(0.12) { drawOverrun() }

@@ -12,7 +12,9 @@ extension MessagePlan {
   mutating func addTides() {
     // A sender needs the list of members for one hop.
     for member in members.indices { members[member].isBare = false }
-    neighbours = max(3, founders - 1)
+    // The default view grows up to 16 members, and shrinks above 20.
+    view = generator.chance(0.3) ? nil : max(3, founders - 1)
+    let peak: Int = view.map { $0 + 2 } ?? 17 + generator.below(8)
     let time: ClosedRange<Double> = Self.opening...Self.opening + 30
     let dying: Int = 1 + generator.below(founders - 1)
     for sender in [0, dying] {
@@ -22,12 +24,12 @@ extension MessagePlan {
         addSpell(from: sender, at: time.lowerBound + generator.seconds(0, 30))
       }
     }
-    for _ in founders...neighbours + 1 {
+    for _ in founders..<peak {
       members.append(members[dying])
       let (member, start): (Int, Double) = (members.count - 1, time.lowerBound + generator.seconds(2, 8))
       let stop: PlannedFault.Kind = .stop(member: member, isKill: generator.chance(0.3))
       faults.append(PlannedFault(start: start, kind: .join(member: member)))
-      faults.append(PlannedFault(start: start + generator.seconds(6, 10), kind: stop))
+      faults.append(PlannedFault(start: start + generator.seconds(6, 10) + (view == nil ? 6 : 0), kind: stop))
     }
     addDeathBetweenCopies(of: dying, at: time.upperBound - generator.seconds(0, 3))
   }

@@ -115,8 +115,10 @@ struct MessagePlan {
   var isHostile: Bool = false
   /// The probability that a member answers a message.
   var answers: Double = 0
+  /// The view that all members have set; nil for the default view.
+  var view: Int?
   /// The neighbours of a member at most.
-  var neighbours: Int = Configuration().viewCapacity
+  var neighbours: Int { view ?? Configuration().viewCapacity }
   /// A member that reaches only one other.
   var relay: (sender: Int, through: Int)?
 
@@ -171,7 +173,7 @@ struct MessagePlan {
     let names = orders.map { "\($0)" }.joined(separator: ", ")
     return ["network: delay \(delay), loss \(network.loss), links \(link); orders \(names)"]
       + [
-        "logs of \(configuration.logMessages) messages, \(neighbours) neighbours"
+        "logs of \(configuration.logMessages) messages, \(view.map { "\($0) neighbours" } ?? "the default view")"
           + (relay.map { "; member \($0.sender) reaches only \($0.through)" } ?? "")
       ]
       + members.enumerated().map { index, member in

@@ -40,7 +40,7 @@ final class MessageRun {
 
   init(_ plan: MessagePlan, seed: UInt64, log: ((String) -> Void)?) throws(ConfigurationError) {
     var configuration: Configuration = plan.configuration
-    (configuration.viewTarget, configuration.viewCapacity) = (plan.neighbours, plan.neighbours)
+    if let view = plan.view { (configuration.viewTarget, configuration.viewCapacity) = (view, view) }
     simulation = try Simulation(seed: seed, configuration: configuration, model: plan.network)
     simulation.relay = plan.relay
     simulation.adjustment = { plan.members[$0].adjust(&$1) }

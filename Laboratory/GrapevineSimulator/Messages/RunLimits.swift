@@ -90,7 +90,10 @@ extension RunLimits {
     windowRate = share * Double(window) / wholeTrip
     messageTime = wholeTrip / Double(min(configuration.logMessages, configuration.sequenceWindow))
     copies = min(plan.neighbours, plan.members.count - 1)
-    isFullyLinked = plan.relay == nil && plan.members.count <= plan.neighbours + 1
+    // A member without a list of members keeps the small view.
+    let least: Int =
+      plan.view ?? (plan.members.contains(where: \.isBare) ? configuration.viewTarget : plan.neighbours)
+    isFullyLinked = plan.relay == nil && plan.members.count <= least + 1
     for (index, member) in plan.members.enumerated() {
       readRates[index] = member.readRate
       if member.keptBytes != nil { retainingMembers.insert(index) }

@@ -92,6 +92,9 @@ extension GossipNode {
       ? 1 : max(client.driver.node.memberCounts.alive, client.driver.node.neighbourCount + 1)
   }
 
+  /// Why the node's next message would take the tree; nil if it would go directly to every member.
+  package var treeReason: TreeReason? { client.driver.node.treeReason(now: MonotonicClock.now()) }
+
   /// Work that the node has accepted and not finished.
   package var backlog: Backlog { client.driver.node.backlog }
 

@@ -203,7 +203,8 @@ package enum AgentCommand {
         defaultText: "none; neighbours are chosen at random"),
       Option(
         name: "--view", placeholder: "N", value: .integer(1...56, default: Configuration().viewTarget),
-        help: "Number of neighbours, 1 to 56", defaultText: "5, or 56 with scamp and full"),
+        help: "Number of neighbours, 1 to 56",
+        defaultText: "all others among up to 16 members, and 5 above 20; 56 with scamp and full"),
       Option(
         name: "--broadcast", placeholder: "WAY",
         value: .choice(["plumtree", "eager", "rumour"], default: "plumtree"),

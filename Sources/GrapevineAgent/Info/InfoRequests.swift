@@ -102,6 +102,7 @@ struct AgentState: Sendable {
   /// The member that carries messages between this one's region and others.
   private let gateway: String?
   private let fills: [TableFill]
+  private let treeReason: TreeReason?
 
   init(_ node: GossipNode, _ configuration: GossipNode.Configuration) async {
     (self.node, self.configuration) = (node, configuration)
@@ -138,6 +139,7 @@ struct AgentState: Sendable {
     }
     slow = (labels.filter { !$0.0 }.map(\.1), labels.filter(\.0).map(\.1))
     sending = await node.sendingLimits
+    treeReason = await node.treeReason
   }
 
   func write(to object: inout JSONWriter) {
@@ -171,6 +173,8 @@ struct AgentState: Sendable {
     if !strays.isEmpty { object.field("withoutRegion", list: strays) }
     if let gateway { object.field("gateway", gateway) }
     object.field("neighbours", neighbours.count)
+    object.field("path", treeReason == nil ? "oneHop" : "tree")
+    if let treeReason { object.field("treeReason", treeReason.rawValue) }
     object.field("cutOff", isCutOff)
     object.field("slowMembers", slow.awaited.count + slow.leftBehind.count)
     if !slow.awaited.isEmpty { object.field("slow", list: slow.awaited) }

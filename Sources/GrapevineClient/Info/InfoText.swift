@@ -41,6 +41,7 @@ enum InfoText {
       names(info["leftBehind"]).map {
         "\($0): too slow or not responding, and no longer waited for, so messages arrive late there or are lost"
       })
+    add("path", path(info))
     add("regions", regions(info))
     add("gateway", info["gateway"]?.text.map { "\($0) forwards messages between this region and others" })
     add("tuples", number(info["tuples"]))
@@ -63,6 +64,24 @@ enum InfoText {
     guard lifecycle == "connected", let since = info["since"]?.count else { return lifecycle }
     let time = "connected for \(MemberRecord.age(since: since, at: now))"
     return progress(info).map { "\(time), not ready: \($0)" } ?? time
+  }
+
+  private static let treeReasons: [String: String] = [
+    "strategy": "--broadcast is not plumtree",
+    "unlinkedMembers": "this agent has no link to some members",
+    "unlistedNeighbour": "a neighbour is not in the list of members",
+    "olderNeighbour": "a neighbour runs version 0.7.0 or older",
+    "rateLimit": "a rate limit is set",
+    "regions": "a neighbour is in another region",
+    "slowUplink": "this agent's uplink is too slow for a copy to every member",
+    "load": "the traffic is too heavy for a copy to every member",
+  ]
+
+  private static func path(_ info: JSONValue) -> String? {
+    guard let reason = info["treeReason"]?.text else {
+      return info["path"].map { _ in "one hop: messages go directly to every member" }
+    }
+    return "tree: members forward messages, because \(treeReasons[reason] ?? reason)"
   }
 
   private static func retention(_ info: JSONValue) -> String? {

@@ -177,6 +177,9 @@ extension Broadcasts {
     streams.didSend(sequence, at: place)
     counters.broadcasts &+= 1
     if level == .reliable {
+      // Two members need no tree.
+      let isDirect: Bool = isOneHop || tree.isUsed && links.reach.obstacle == nil && !links.reach.allowsOneHop
+      if isDirect { counters.broadcastsInOneHop &+= 1 } else { counters.broadcastsByTree &+= 1 }
       let count = long == nil ? 1 : Self.datagrams(length, links)
       didLog(count, firstInTree: isUrgent || isOneHop ? nil : sequence, of: place, links, now: now)
     }

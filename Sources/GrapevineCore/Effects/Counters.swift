@@ -24,6 +24,11 @@ public struct Counters: Sendable, Equatable {
 
   /// Messages that this member broadcast, including internal messages such as tuple updates.
   public var broadcasts: UInt64 = 0
+  /// Reliable broadcasts that this member sent directly to every member.
+  public var broadcastsInOneHop: UInt64 = 0
+  /// Reliable broadcasts of this member that other members had to forward. If this rises in a small cluster,
+  /// grapevine info gives the reason.
+  public var broadcastsByTree: UInt64 = 0
   /// Broadcast messages delivered to the application.
   public var deliveries: UInt64 = 0
   /// Copies of broadcast messages sent to neighbours, including forwarded and retransmitted messages.

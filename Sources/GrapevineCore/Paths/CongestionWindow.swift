@@ -68,11 +68,6 @@ struct CongestionWindow: BitwiseCopyable {
     if inFlight >= size / 2 { usedAt = now }
   }
 
-  /// Doubles a first window that is in use, as its acknowledgements will in a round trip.
-  mutating func openSecond(_ roundTrip: RoundTrip, now: Instant) {
-    if isStarting, isUsed(roundTrip, now: now), !hasQueue(roundTrip) { size = max(size, 2 * Self.initial) }
-  }
-
   /// The bytes in flight that need no pacing: the first window, and later two datagrams (RFC 9002 §7.7).
   var burst: Int { isStarting && size == Self.initial ? Self.initial : 2 * Self.datagram }
 

@@ -119,10 +119,6 @@ extension Path {
     pacer.charge(window.isStarting ? time / 2 : time - time / 5, now: now)
   }
 
-  /// Allows the second window before the first is acknowledged. This exceeds RFC 9002 §7.2, and is only for a burst that
-  /// has just been taken from other paths.
-  mutating func openSecondWindow(now: Instant) { window.openSecond(roundTrip, now: now) }
-
   /// Records datagrams that have arrived or were lost.
   ///
   /// - Parameter sharers: The paths of this node whose queues are probably one, this one included.

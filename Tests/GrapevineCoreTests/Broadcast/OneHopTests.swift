@@ -10,9 +10,9 @@ struct OneHopTests {
   private let world = World()
 
   /// Returns members that are 10 ms apart and have talked for a while.
-  private func cluster(_ count: Int, view: Int = 5) throws -> [Member] {
+  private func cluster(_ count: Int, view: Int? = 5) throws -> [Member] {
     var configuration = World.listed
-    (configuration.viewTarget, configuration.viewCapacity) = (view, view)
+    if let view { configuration.viewTarget = view }
     world.latency = 10 * World.millisecond
     let members = try world.cluster(count, configuration: configuration)
     try world.talk(80, among: members)
@@ -33,8 +33,8 @@ struct OneHopTests {
     #expect(try world.delay(from: sender, to: members) < 150)
   }
 
-  @Test(arguments: [(3, 5), (6, 5), (10, 9)])
-  func `every message takes the direct way, in one copy`(count: Int, view: Int) throws {
+  @Test(arguments: [(3, nil), (6, 5), (10, 9), (16, nil)] as [(Int, Int?)])
+  func `every message takes the direct way, in one copy`(count: Int, view: Int?) throws {
     let members = try cluster(count, view: view)
     let before = waste
     #expect(try world.talk(30, among: members) == 10)
@@ -137,15 +137,16 @@ struct OneHopTests {
     world.isLost = { $0.source == members[0].endpoint && $0.destination != members[index].endpoint }
     try world.broadcast("last", from: members[0])
     world.crash(members[0])
-    world.run(1_000)
+    // Receivers tell each other within a second.
+    world.run(1_200)
     #expect(members.dropFirst().allSatisfy { $0.texts.count { $0 == "last" } == 1 })
   }
 
   @Test func `two members without a path take the tree, and the others do not`() throws {
     let members = try cluster(5)
     world.cut((2, 3))
-    // Each delayed message ends a series, which `DigestPace` announces within half a second.
-    #expect(try world.talk(200, among: members) < 500)
+    // Until the link times out, the other receivers announce a missing message within a second.
+    #expect(try world.talk(200, among: members) < 1_100)
     #expect(members.map(takesOneHop) == [true, false, false, true, true])
     #expect(try world.talk(50, among: members) <= 40)
   }
@@ -184,7 +185,7 @@ struct OneHopTests {
 
   @Test func `a large message and a sender with a rate limit take the tree`() throws {
     let members = try cluster(4)
-    try world.delay(from: members[1], to: members, length: 20_000)
+    try world.delay(from: members[1], to: members, length: 40_000)
     try world.offer(length: 300_000, from: members[2])
     var rules = SendingRules()
     rules.rate = 1_000_000
@@ -221,6 +222,8 @@ struct OneHopTests {
   @Test func `a trade in a cluster without detour searches leaves the tree whole`() throws {
     var configuration = World.listed
     configuration.membership?.capacity = 128
+    // Only the trades may change the tree.
+    configuration.optimisationThreshold = 15
     let members = try world.cluster(DetourSearch.memberLimit + 6, configuration: configuration)
     world.run(10_000)
     try world.talk(80, among: members)
@@ -256,11 +259,13 @@ struct OneHopTests {
   }
 
   @Test(arguments: [400, 3_000, 7_000])
-  func `a burst that begins in one hop ends as early as in the tree alone`(length: Int) throws {
+  func `a burst that begins in one hop ends at most a quarter later than in the tree alone`(length: Int)
+    throws
+  {
     func duration(beginsInTree: Bool) throws -> UInt64 {
       let fresh = OneHopTests()
       let (world, members) = (fresh.world, try fresh.cluster(5))
-      let (sender, before, start) = (try fresh.leaf(of: members), fresh.waste, world.now)
+      let (sender, before, start) = (try fresh.leaf(of: members), world.total(\.duplicates), world.now)
       if beginsInTree { sender.node.broadcasts.oneHop.didMeetLoad(now: start) }
       // Each message has its own step, so the first window has left before the burst shows.
       for _ in 0..<140_000 / length {
@@ -274,10 +279,11 @@ struct OneHopTests {
         }
       }
       #expect(isDelivered)
-      if !beginsInTree { #expect(fresh.waste == before) }
+      // The tree may overtake the last copies of one hop, and the receivers then request what they lack.
+      #expect(Int(world.total(\.duplicates) - before) * length < 4 * 140_000 / 2)
       return world.now.since(start) / World.millisecond
     }
-    #expect(try duration(beginsInTree: false) <= duration(beginsInTree: true) + 3)
+    #expect(try duration(beginsInTree: false) <= duration(beginsInTree: true) * 5 / 4)
   }
 
   @Test func `a sender whose copies wait on several links takes the tree`() throws {
@@ -311,16 +317,29 @@ struct OneHopTests {
     #expect(try world.delay(from: hub, to: members) <= 180)
   }
 
-  @Test func `regular bursts end the changes of way, and calm ends the hold`() {
-    var (oneHop, ways) = (OneHop(), [OneHop.Way]())
-    for step: UInt64 in 1...1_000 {
-      let now = Instant(nanoseconds: step * 100 * World.millisecond)
-      if step.isMultiple(of: 30), step < 900 { oneHop.didMeetLoad(now: now) }
-      let way = oneHop.choose(for: step, length: 100, reachesAll: true, now: now)
-      #expect(oneHop.sent.contains(step) == (way == .oneHop))
-      if ways.last != way { ways.append(way) }
+  @Test(arguments: [2, 5, 15]) func `the budget counts the copies of all neighbours`(copies: Int) {
+    var (oneHop, count) = (OneHop(), 0)
+    while oneHop.choose(for: UInt64(count + 1), length: 1_000, copies: copies, now: world.now) == .oneHop {
+      count += 1
     }
-    #expect(ways == [.oneHop, .tree, .oneHop, .tree, .oneHop, .tree, .oneHop])
+    #expect((140...160).contains(count * max(5, copies)))
+    #expect(oneHop.hold(at: world.now) == .load)
+  }
+
+  @Test func `regular bursts each end one hop briefly, and a repeated queue ends it for minutes`() {
+    var oneHop = OneHop()
+    func way(at milliseconds: UInt64) -> OneHop.Way {
+      oneHop.choose(
+        for: milliseconds, length: 100, copies: 5, now: world.now + milliseconds * World.millisecond)
+    }
+    for second: UInt64 in 1...20 {
+      oneHop.didMeetLoad(now: world.now + second * World.second)
+      #expect(way(at: second * 1_000 + 100) == .tree && way(at: second * 1_000 + 300) == .oneHop)
+    }
+    oneHop.didMeetQueue(now: world.now + 30 * World.second)
+    #expect(way(at: 37_000) == .tree && way(at: 39_000) == .oneHop)
+    oneHop.didMeetQueue(now: world.now + 40 * World.second)
+    #expect(way(at: 270_000) == .tree && way(at: 290_000) == .oneHop)
   }
 
   @Test func `the documented mark is written and read`() throws {

@@ -70,7 +70,7 @@ struct SlowMemberTests {
   func `a slow member in the middle of the tree becomes a leaf`(limit: Duration?) throws {
     var configuration = World.tuples
     (configuration.logBytes, configuration.sequenceWindow) = (1 << 18, 1_024)
-    configuration.slowMemberLimit = limit
+    (configuration.slowMemberLimit, configuration.viewTarget) = (limit, 5)
     let members = try world.cluster(16, configuration: configuration)
     world.run(10_000)
     for _ in 0..<3 { send(seconds: 1, among: members) }

@@ -176,7 +176,7 @@ struct RumourConversationTests {
   func memory() {
     var configuration = Configuration()
     // With rumours, the log keeps no long messages, which would change the sum too.
-    configuration.transfers = nil
+    (configuration.transfers, configuration.viewTarget) = (nil, 5)
     let without = configuration.memoryBound
     configuration.broadcast = .rumour(RumourRules())
     #expect(configuration.memoryBound > without + 4_096 * MemoryLayout<Rumour>.stride)

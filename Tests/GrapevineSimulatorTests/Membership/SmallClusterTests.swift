@@ -42,10 +42,10 @@ struct SmallClusterTests {
     "all members know of a crash within 12 s, nearly always within 8 s and mostly within 6 s, also after a pause or a partition",
     arguments: [2, 3, 5, 8], Trouble.allCases)
   func crash(nodes: Int, trouble: Trouble) throws {
-    let times = try (UInt64(1)...100).map { try detection(nodes: nodes, after: trouble, seed: $0) }.sorted()
+    let times = try (UInt64(1)...200).map { try detection(nodes: nodes, after: trouble, seed: $0) }.sorted()
     #expect(
-      times[50] <= 6 && times[96] <= 8 && times[99] <= 12,
-      "\(times.count { $0 <= 7 }) of 100 within 7 s; the longest \(times[99])")
+      times[100] <= 6 && times[193] <= 8 && times[199] <= 12,
+      "\(times.count { $0 <= 7 }) of 200 within 7 s; the median \(times[100]), the longest \(times[199])")
   }
 }
 

@@ -34,10 +34,10 @@ final class PlaygroundAgent {
     name = number < Self.names.count ? Self.names[number] : "vine-\(number + 1)"
     id = StableID(name: name).description
     control = "\(directory)/\(number + 1).sock"
-    // Probes are fast, so that users see soon what they have done.
+    // Probes are fast, so that users see soon what they have done. The view is small, so that they see a tree, not a mesh.
     arguments =
       ["agent", "--json", "--no-member-events", "--exit-at-end", "--bind", "127.0.0.1:0", "--name", name]
-      + ["--control", control, "--probe-interval", "0.5", "--join-timeout", "forever"]
+      + ["--control", control, "--probe-interval", "0.5", "--join-timeout", "forever", "--view", "5"]
       + (loss > 0 ? ["--loss", "\(loss)"] : [])
   }
 

@@ -4,7 +4,7 @@ extension Broadcasts {
   /// Returns whether our next reliable message takes one hop, and prepares the tree otherwise.
   @inline(__always)
   mutating func takesOneHop(length: Int, _ links: borrowing Links, now: Instant) -> Bool {
-    if links.reach.isLimited, oneHop.awaitsShaping { leaveShapingToNeighbour(links, now: now) }
+    if links.reach.obstacle == .rateLimit, oneHop.awaitsShaping { leaveShapingToNeighbour(links, now: now) }
     guard oneHop.isActive || links.reach.allowsOneHop && !oneHop.isLoaded(at: now) else { return false }
     return tree.isUsed && chooseWay(length: length, links, now: now)
   }
@@ -12,16 +12,14 @@ extension Broadcasts {
   @inline(never)
   private mutating func chooseWay(length: Int, _ links: borrowing Links, now: Instant) -> Bool {
     let wasActive: Bool = oneHop.isActive
-    let isQueueing: Bool =
-      wasActive && (oneHop.queue.hasQueue || links.up.count { hasQueue($0, links, now: now) } > 1)
-    if isQueueing || digests.pace.isHeavy(now: now) || tree.uplink.isThin(now: now) {
-      oneHop.didMeetLoad(isQueueing: isQueueing, now: now)
-    }
+    let isQueueing: Bool = wasActive && isUplinkOverloaded(links, now: now)
+    if isQueueing { oneHop.didMeetQueue(now: now) }
+    if digests.pace.isHeavy(now: now) || tree.uplink.isThin(now: now) { oneHop.didMeetLoad(now: now) }
     let reachesAll: Bool = links.reach.allowsOneHop && links.surroundings.far.isEmpty
-    let way: OneHop.Way = oneHop.choose(for: nextSequence, length: length, reachesAll: reachesAll, now: now)
+    let way: OneHop.Way = oneHop.choose(
+      for: nextSequence, length: length, copies: reachesAll ? links.up.count : nil, now: now)
     if way == .newTree { tree.graftAll(links) }
-    let hasMoved: Bool = wasActive && oneHop.isLoaded(at: now) && moveUnsentToTree(links)
-    if hasMoved, !isQueueing, tree.eager != links.up { oneHop.didHandOver() }
+    if wasActive, oneHop.isLoaded(at: now) { moveUnsentToTree(links) }
     if isQueueing { keepOneLink(links, now: now) }
     return way == .oneHop
   }
@@ -35,24 +33,21 @@ extension Broadcasts {
     cancelPushes(on: tree.pruneAll(but: kept, links, now: now))
   }
 
-  /// Sends the messages that still wait through the tree too. The windows of the forwarding members would open later otherwise.
-  ///
-  /// - Returns: Whether there were any.
-  private mutating func moveUnsentToTree(_ links: borrowing Links) -> Bool {
+  /// Sends the messages that still wait through the tree too, so that the start of a burst does not load the uplink with copies.
+  private mutating func moveUnsentToTree(_ links: borrowing Links) {
     var first: UInt64 = pushes.unsent.first
     for slot in links.up where hasPush(slot, links) && pushes.sliceOffset(on: slot) > 0 {
       let begun: MessageLog.Entry = store.log[pushes.cursor(slot)]
       if begun.stream == 0 { first = max(first, begun.sequence + 1) }
     }
     guard !tree.eager.isEmpty, pushes.urgent.isEmpty, let start = store.log.find(stream: 0, sequence: first)
-    else { return false }
+    else { return }
     oneHop.takeBack(from: first)
     cancelPushes(on: tree.undoGraftAll())
     for index in start..<store.log.head where store.log[index].stream == 0 {
       guard tree.eager.contains(where: { pushes.isPending(index, on: $0, store) }) else { continue }
       store.removeTargets(~tree.eager, at: index)
     }
-    return true
   }
 
   /// Makes this sender a leaf, since the tree would else put as many copies into its uplink. After an overload it stays a leaf,
@@ -63,6 +58,12 @@ extension Broadcasts {
       let kept = tree.eager.max(by: { links[$0].lastHeard < links[$1].lastHeard })
     else { return }
     cancelPushes(on: tree.didMeetThinUplink(keeping: kept, isOverloaded: isOverloaded, links, now: now))
+  }
+
+  /// Whether copies wait in a router, wait in this node, or are dropped by a policer. One link alone may lead to a slow neighbour.
+  private func isUplinkOverloaded(_ links: borrowing Links, now: Instant) -> Bool {
+    oneHop.queue.hasQueue || links.up.count { hasQueue($0, links, now: now) } > 1
+      || links.up.allSatisfy { links[$0].sent.lossShare > 65_536 / 3 }
   }
 
   /// Whether pushes wait for a neighbour that answers, and for longer than a light burst does.

@@ -6,7 +6,7 @@
 //
 // Invariants:
 // - The way decides only who pushes. Digests and repairs cover every message, so a wrong choice costs time, and never a message.
-// - A sender leaves one hop at once, and returns after a hold. The hold doubles whenever load ends a short stay.
+// - A sender leaves one hop at once, and returns after a hold. The hold is short, unless its copies have queued on its uplink.
 // - `sent` holds consecutive messages, and each was queued on all links that were up then.
 // - A mark names only messages that have begun to leave, so the others can still change their way.
 
@@ -20,29 +20,27 @@ struct OneHop {
 
   /// The latest messages that took one hop.
   private(set) var sent: Range<UInt64> = 0..<0
-  /// Since when messages take one hop; `never` while they take the tree.
-  private var since: Instant = .never
-  private var heldUntil = Instant()
-  private var loadedAt: Instant = .never
+  /// Whether the last message took one hop.
+  private(set) var isActive: Bool = false
+  private var loadedAt: Instant?
   var queue = QueueCheck()
-  /// Whether a queue has ended the last stay.
-  private var hasQueued: Bool = false
-  /// Whether neighbours forward the rest of a burst whose beginning took one hop.
-  private var isHandedOver: Bool = false
-  private var holds = Retry()
+  /// Until when a queue on the uplink keeps messages on the tree; nil if there has been none.
+  private var queuedUntil: Instant?
   private var volume = LeakyBucket()
   /// When to shape the tree; `never` while a message has used the tree since its last change.
   private var shapeAt: Instant = .never
 
-  /// The longest message, and the bytes at once and in a second that count as light. Chosen here: a link's first window takes such a
-  /// message, two round trips take the burst, and the rate exceeds what `DigestPace` calls heavy with the default log.
-  private static var light: (length: Int, burst: UInt64, rate: UInt64) { (8 << 10, 32 << 10, 512 << 10) }
-  /// The bytes at once whose copies may wait on a thin uplink. Chosen here: the fifth copy waits for 66 ms at 1 Mbit/s.
-  private static var leastBurst: UInt64 { 2 << 10 }
-  /// The first hold, and the longest. Chosen here: a thin uplink is tried every few minutes.
-  private static var hold: (least: Nanoseconds, most: Nanoseconds) { (1_000_000_000, 256_000_000_000) }
-
-  var isActive: Bool { since != .never }
+  /// The budget for the copies of all neighbours together: bytes at once, and bytes per second. Five links send such a burst in two
+  /// round trips, and their rate exceeds what `DigestPace` calls heavy.
+  private static var budget: (burst: UInt64, rate: UInt64) { (160 << 10, 2_560 << 10) }
+  /// The part of the burst from which copies may wait on a slow uplink. It takes 80 ms at 1 Mbit/s.
+  private static var probedBurst: UInt64 { 10 << 10 }
+  /// The hold after load. It bridges the pauses within a burst.
+  private static var loadHold: Nanoseconds { 250_000_000 }
+  /// The holds after a first queue and after a repeated queue. Each new attempt delays messages.
+  private static var queueHold: (first: Nanoseconds, repeated: Nanoseconds) {
+    (8_000_000_000, 240_000_000_000)
+  }
 
   /// Whether no message has used the tree since its last change.
   var awaitsShaping: Bool { shapeAt != .never }
@@ -51,56 +49,47 @@ struct OneHop {
   @inline(__always)
   func isLoaded(at now: Instant) -> Bool { loadedAt == now }
 
+  /// Returns why messages stay on the tree at a time; nil if the hold is over.
+  func hold(at now: Instant) -> TreeReason? {
+    if let queuedUntil, now < queuedUntil { return .slowUplink }
+    return loadedAt.flatMap { now < $0 + Self.loadHold ? .load : nil }
+  }
+
   /// Returns the way of the next message.
   ///
-  /// - Parameter reachesAll: Whether every member is a neighbour that may get its own copy.
-  mutating func choose(for sequence: UInt64, length: Int, reachesAll: Bool, now: Instant) -> Way {
-    if length <= Self.light.length, hasRoom(bytes: Self.light.burst, now: now) {
-      volume.charge(bytes: UInt64(length + Path.headers), rate: Self.light.rate, now: now)
+  /// - Parameter copies: The number of neighbours; nil if some member cannot get its own copy.
+  mutating func choose(for sequence: UInt64, length: Int, copies: Int?, now: Instant) -> Way {
+    // With fewer than five neighbours, the tree would save less, but a slow uplink is no faster.
+    let bytes: UInt64 = UInt64((length + Path.headers) * max(5, copies ?? 0))
+    if bytes <= Self.budget.burst, hasRoom(bytes: Self.budget.burst - bytes, now: now) {
+      volume.charge(bytes: bytes, rate: Self.budget.rate, now: now)
     } else {
       didMeetLoad(now: now)
     }
-    if !reachesAll { heldUntil = max(heldUntil, now + Self.hold.least) }
-    guard now >= heldUntil else {
-      // Load must not meet a tree in which its sender has every link.
-      let isCutOff: Bool = exchange(&since, with: .never) != .never && !isLoaded(at: now)
-      return isCutOff && awaitsShaping ? .newTree : .tree
-    }
-    if !isActive { (since, queue) = (now, QueueCheck()) }
-    // The sender that shapes the tree forwards the floods of all others, which a thin uplink cannot.
-    guard now < shapeAt || hasQueued else { return .newTree }
+    let wasActive: Bool = exchange(&isActive, with: copies != nil && hold(at: now) == nil)
+    guard isActive else { return .tree }
+    if !wasActive { queue = QueueCheck() }
+    guard now < shapeAt else { return .newTree }
     sent = (sent.upperBound == sequence ? sent.lowerBound : sequence)..<sequence + 1
-    queue.willSend(isBurst: !hasRoom(bytes: Self.leastBurst, now: now), now: now)
+    queue.willSend(isBurst: !hasRoom(bytes: Self.probedBurst, now: now), now: now)
     return .oneHop
   }
 
   private func hasRoom(bytes: UInt64, now: Instant) -> Bool {
-    volume.hasRoom(depth: bytes * 1_000_000_000 / Self.light.rate, now: now)
+    volume.hasRoom(depth: bytes * 1_000_000_000 / Self.budget.rate, now: now)
   }
 
-  /// Begins or prolongs a hold, because traffic is heavy.
-  ///
-  /// - Parameter isQueueing: Whether the copies wait for the uplink. Each such trial delays messages, so it counts as four.
-  mutating func didMeetLoad(isQueueing: Bool = false, now: Instant) {
-    if isActive, now >= heldUntil {
-      if now.since(since) >= (isQueueing ? Self.hold.most : DigestPace.caution) { holds.reset() }
-      for _ in 0..<(isQueueing ? 4 : 1) { holds.fail() }
-      (heldUntil, hasQueued) = (now + holds.last(timeout: Self.hold.least, limit: Self.hold.most), isQueueing)
-    }
-    loadedAt = now
-    heldUntil = max(heldUntil, now + holds.last(timeout: Self.hold.least, limit: DigestPace.caution))
+  /// Begins or prolongs the short hold, because traffic is heavy.
+  mutating func didMeetLoad(now: Instant) { loadedAt = now }
+
+  /// Begins a long hold, because copies wait for the uplink.
+  mutating func didMeetQueue(now: Instant) {
+    let isRepeated: Bool = queuedUntil.map { now < $0 + Self.queueHold.repeated } ?? false
+    (loadedAt, queuedUntil) = (now, now + (isRepeated ? Self.queueHold.repeated : Self.queueHold.first))
   }
 
   /// Takes back the messages from a number on, which no mark has named.
   mutating func takeBack(from first: UInt64) { sent = sent.clamped(to: 0..<first) }
-
-  /// Records that neighbours forward the rest of a burst.
-  mutating func didHandOver() { isHandedOver = true }
-
-  /// Returns whether the links get their second window early. The first is full of copies that nobody forwards, so forwarding would
-  /// begin a round trip late. Links outside the tree only finish the copies that have begun, before later messages overtake them.
-  @inline(__always)
-  mutating func takeHandOver() -> Bool { exchange(&isHandedOver, with: false) }
 
   /// Records that the tree may have a cut or a cycle. Shaping waits for as long as a request keeps its link from being pruned.
   ///

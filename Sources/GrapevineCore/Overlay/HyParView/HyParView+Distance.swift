@@ -24,7 +24,7 @@ extension HyParView {
   }
 
   /// Far links that can be traded for near ones.
-  private func surplus(_ links: borrowing Links) -> SlotSet {
+  func surplus(_ links: borrowing Links) -> SlotSet {
     let far = viewed(links) & links.surroundings.far
     let wanted = min(target - Self.farKept, links.surroundings.nearMembers)
     return far.count > target - wanted ? far : []
@@ -73,10 +73,7 @@ extension HyParView {
   mutating func trade(_ links: inout Links, now: Instant) {
     nextTrade = now + links.jittered(tradePace.next())
     greetGateways(&links, now: now)
-    if viewed(links).count > capacity, let victim = leastWanted(links) {
-      // A gateway that is none any more.
-      links.displace(victim)
-    } else if !surplus(links).isEmpty, let next = takeNear(&links) {
+    if !surplus(links).isEmpty, let next = takeNear(&links) {
       let isNeeded = links.surroundings.near.count < Self.nearInsisted
       links.greet(next.endpoint, peer: next.id, need: isNeeded ? .high : .low, now: now)
     }

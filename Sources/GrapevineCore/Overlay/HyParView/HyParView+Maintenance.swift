@@ -5,10 +5,25 @@ extension HyParView {
     _ links: inout Links, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {
     if wantsNeighbour(links), now >= nextConnect { connectOne(&links, now: now) }
+    if hasExcess(links), now >= nextShed { shed(&links, now: now) }
     if now >= nextShuffle { shuffle(&links, now: now, counters: &counters, into: &effects) }
     if now >= nextExplore { explore(&links, now: now) }
     if now >= rescue.at { askForWalk(&links, now: now) }
     if links.surroundings.isDivided, now >= nextTrade { trade(&links, now: now) }
+  }
+
+  /// Whether the view has too many links, and another one can be drained. The cluster has outgrown its mesh, or a gateway has lost
+  /// its role.
+  private func hasExcess(_ links: borrowing Links) -> Bool {
+    viewed(links).count > links.viewLimit && links.parting.slots.count < PartingLinks.limit
+  }
+
+  /// Gives up one link. If all members chose their youngest neighbour, the newest members would lose all their links.
+  private mutating func shed(_ links: inout Links, now: Instant) {
+    nextShed = now + links.jittered(Self.displacementPause)
+    let far: SlotSet = surplus(links)
+    let choices: SlotSet = far.isEmpty ? viewed(links) : far
+    if let victim = links.generator.slot(of: choices) { links.displace(victim) }
   }
 
   /// Asks a contact for a link with the member at the end of a random walk.
@@ -22,6 +37,7 @@ extension HyParView {
   func nextDeadline(_ links: borrowing Links) -> Instant {
     var deadline = min(min(nextShuffle, nextExplore), rescue.at)
     if links.surroundings.isDivided { deadline = min(deadline, nextTrade) }
+    if hasExcess(links) { deadline = min(deadline, nextShed) }
     return wantsNeighbour(links) ? min(deadline, nextConnect) : deadline
   }
 

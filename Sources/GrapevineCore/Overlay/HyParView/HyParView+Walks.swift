@@ -63,7 +63,7 @@ extension HyParView {
   /// often.
   private mutating func adopt(_ walk: ForwardJoin, links: inout Links, now: Instant) {
     let newcomer = walk.newcomer
-    if viewed(links).count + links.pendingCount >= capacity {
+    if viewed(links).count + links.pendingCount >= links.viewLimit {
       guard now >= nextAdoption else {
         links.learn(newcomer, now: now)
         return

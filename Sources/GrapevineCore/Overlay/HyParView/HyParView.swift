@@ -25,7 +25,6 @@ struct HyParView: OverlayAlgorithm {
   let shuffleActive: Int
   let shufflePassive: Int
   let target: Int
-  let capacity: Int
   let handshakeTimeout: Nanoseconds
   let shuffleInterval: Nanoseconds
   var shufflePace: Pace
@@ -43,6 +42,8 @@ struct HyParView: OverlayAlgorithm {
   var counted = 0
   var nextContact = Instant()
   var nextDisplacement = Instant()
+  /// When to close the next link of a mesh that the cluster has outgrown.
+  var nextShed: Instant = Instant()
   var nextShuffle = Instant.never
   var nextExplore = Instant.never
   var contactBackoff = Retry()
@@ -107,7 +108,6 @@ struct HyParView: OverlayAlgorithm {
     shuffleActive = configuration.shuffleActiveCount
     shufflePassive = configuration.shufflePassiveCount
     target = configuration.viewTarget
-    capacity = configuration.viewCapacity
     handshakeTimeout = configuration.handshakeTimeout.asNanoseconds
     shuffleInterval = configuration.shuffleInterval.asNanoseconds
     shufflePace = Pace(usual: shuffleInterval)
@@ -141,7 +141,7 @@ struct HyParView: OverlayAlgorithm {
       links.refuse(connect, .full, to: source, counters: &counters, into: &effects)
       return
     }
-    if viewed(links).count >= capacity, !links.surroundings.isPartner(connect.sender) {
+    if viewed(links).count >= links.viewLimit, !links.surroundings.isPartner(connect.sender) {
       let hasPlace = connect.need != .low || hasPlaceForNear(links)
       guard hasPlace, let victim = displaceable(links, now: now) else {
         let reason: RefusalReason = links.checkNeighbours(now: now) ? .checking : .full
@@ -203,7 +203,7 @@ struct HyParView: OverlayAlgorithm {
     contactBackoff.reset()
     vacancy.didLink(isFull: counted >= target, lost: links.lost.count)
     nextConnect = min(nextConnect, now + Self.connectPause)
-    guard viewed(links).count > capacity, let victim = leastWanted(links, except: SlotSet(slot))
+    guard viewed(links).count > links.viewLimit, let victim = leastWanted(links, except: SlotSet(slot))
     else { return }
     if links[slot].handshake.isAdopted { nextAdoption = now + Self.adoptionPause }
     links.displace(victim)

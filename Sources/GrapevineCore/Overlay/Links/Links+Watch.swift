@@ -80,7 +80,7 @@ extension Links {
       for other in up - asked where links[other].lastHeard < links[slot].lastHeard { slot = other }
       let due = links[slot].lastHeard + keepalive
       guard due <= now else {
-        watchAt = min(watchAt, due)
+        if asked.isEmpty { watchAt = min(watchAt, due) }
         return
       }
       links[slot].suspect(now: now)
@@ -88,9 +88,10 @@ extension Links {
     }
   }
 
-  /// The time between two turns, by the number of links: where there are several, others ask this node's neighbours too.
+  /// The time between two turns, by the number of links: where there are several, others ask this node's neighbours too. In
+  /// a mesh, these turns replace all probes of the failure detector, so they come a little sooner.
   static func turn(keepalive: Nanoseconds, links: Int) -> Nanoseconds {
-    links > 2 ? keepalive &+ keepalive / 2 : keepalive
+    links > 2 ? keepalive &+ keepalive / (links > 5 ? 5 : 2) : keepalive
   }
 
   /// Probes every neighbour that was not heard of for a while: somebody needs the slot of one that is dead.
