@@ -449,20 +449,6 @@ public enum BroadcastStrategy: Sendable, Equatable {
 
 // Sizes and features that follow from the options.
 extension Configuration {
-  /// The maximum number of links: neighbours, pending handshakes, and links between gateways.
-  var linkSlots: Int { viewSlots + bridgeSlots }
-
-  /// The maximum number of links, without those between gateways.
-  var viewSlots: Int { viewCapacity + Self.handshakeSlots }
-
-  /// The number of handshakes that can be pending while the view is full.
-  static var handshakeSlots: Int { 4 }
-
-  private var bridgeSlots: Int {
-    guard usesRegions, overlay == .hyParView else { return 0 }
-    return min(Regions.bridgeLimit, SlotSet.limit - viewSlots)
-  }
-
   /// The features of the protocol that this node has beyond version 1.
   var extensions: Extensions {
     Extensions([.ages, .urgency, .lateAcknowledgements])
