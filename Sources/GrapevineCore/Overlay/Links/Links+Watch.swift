@@ -73,14 +73,17 @@ extension Links {
 
   /// Asks the neighbour that was not heard for the longest time whether it lives; several where there are many.
   private mutating func watchNext(now: Instant) {
-    watchAt = up.isEmpty ? .never : now + jittered(Self.turn(keepalive: keepalive, links: up.count))
+    // In a mesh, these turns replace all probes of the failure detector. They come a little sooner, and at a steady pace.
+    let isMesh: Bool = configuration.formsMesh && up.count > configuration.viewTarget
+    let turn: Nanoseconds = isMesh ? keepalive / 5 * 6 : Self.turn(keepalive: keepalive, links: up.count)
+    watchAt = up.isEmpty ? .never : now + jittered(turn)
     var asked: SlotSet = []
     for _ in 0..<(up.count + Self.neighboursPerTurn - 1) / Self.neighboursPerTurn {
       guard var slot = generator.slot(of: up - asked) else { return }
       for other in up - asked where links[other].lastHeard < links[slot].lastHeard { slot = other }
       let due = links[slot].lastHeard + keepalive
       guard due <= now else {
-        if asked.isEmpty { watchAt = min(watchAt, due) }
+        if asked.isEmpty || !isMesh { watchAt = min(watchAt, due) }
         return
       }
       links[slot].suspect(now: now)
@@ -88,10 +91,9 @@ extension Links {
     }
   }
 
-  /// The time between two turns, by the number of links: where there are several, others ask this node's neighbours too. In
-  /// a mesh, these turns replace all probes of the failure detector, so they come a little sooner.
+  /// The time between two turns, by the number of links: where there are several, others ask this node's neighbours too.
   static func turn(keepalive: Nanoseconds, links: Int) -> Nanoseconds {
-    links > 2 ? keepalive &+ keepalive / (links > 5 ? 5 : 2) : keepalive
+    links > 2 ? keepalive &+ keepalive / 2 : keepalive
   }
 
   /// Probes every neighbour that was not heard of for a while: somebody needs the slot of one that is dead.
