@@ -8,6 +8,8 @@ struct TransferSearch {
   var tried: SlotSet = []
   /// When the current measurement of the parent's rate began, and how many fragments had arrived by then.
   var sample: (at: Instant, received: Int)?
+  /// The slot from which to choose the next neighbour that is asked whether it could replace a slow parent.
+  var nextPolled: Int = 0
   /// Whether a slow parent was stopped, and the new parent has not been asked for the rest yet. No rate is measured meanwhile.
   var isSwitching: Bool = false
   /// Whether a link has ended to a neighbour that had more of it.

@@ -139,6 +139,8 @@ extension Transfers {
       store.pointer(transfer.head, index).copyMemory(from: source, byteCount: bytes.count)
     }
     if transfer.parent == nil { transfer.parent = slot }
+    // The STOP to a slow parent may have been lost.
+    if transfer.search.isSwitching, transfer.parent != slot { oweStop(transfer, slot, routes, now: now) }
     take(transfer, store, index, source: UInt8(truncatingIfNeeded: slot), routes)
     if transfer.search.sample == nil, transfer.parent == slot, !transfer.search.isSwitching {
       transfer.search.sample = (now, store.count)

@@ -63,13 +63,19 @@ extension Transfers {
     let rate = SourceRate(bytes: gained * transfer.head.size, since: sample.at, now: now)
     peers[parent].rate = rate
     guard transfer.count - transfer.received > 8 * gained else { return }
-    let holders: SlotSet = (transfer.satisfied & routes.up) - transfer.gone - routes.quiet - SlotSet(parent)
-    let faster: Int? = holders.first { slot in
+    var candidates: SlotSet = []
+    for slot in routes.up - transfer.gone - routes.quiet - SlotSet(parent) {
       // While the parent is still receiving, the sender's uplink may be the bottleneck. A second copy would only slow it down.
-      peers[slot].rate.mayBeat(rate, now: now)
-        && (transfer.satisfied.contains(parent) || routes.peer(slot) != transfer.head.origin)
+      let isSpared: Bool = routes.peer(slot) == transfer.head.origin && !transfer.satisfied.contains(parent)
+      if !isSpared, peers[slot].rate.mayBeat(rate, now: now) { candidates.insert(slot) }
     }
-    guard let faster else { return }
+    guard let faster = candidates.first(where: transfer.satisfied.contains) else {
+      // A neighbour's HAVE may have been lost, or may have arrived before the first fragment. So one neighbour at a time is asked.
+      let next: Int? = candidates.first { $0 >= transfer.search.nextPolled } ?? candidates.first { _ in true }
+      guard let next else { return }
+      transfer.search.nextPolled = next + 1
+      return ask(SlotSet(next), about: transfer, routes)
+    }
     oweStop(transfer, parent, routes, now: now)
     transfer.turn(to: faster)
     transfer.search.isSwitching = true

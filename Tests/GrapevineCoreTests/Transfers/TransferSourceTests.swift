@@ -39,7 +39,15 @@ struct TransferSourceTests {
     }
   }
 
-  @Test func `a large message leaves a slow parent for a neighbour that has all of it`() throws {
+  /// Whether a datagram has a control message about a large message of a sender.
+  private func has(_ kind: UInt8, of sender: Member, in packet: Packet) -> Bool {
+    let start = [kind] + withUnsafeBytes(of: sender.node.identity.value.bigEndian) { Array($0) }
+    return packet.bytes.indices.contains { packet.bytes[$0...].starts(with: start) }
+  }
+
+  /// - Parameter lost: The control messages that are lost: the neighbours' first HAVEs, or the reader's first STOP.
+  @Test(arguments: [nil, MessageKind.have, MessageKind.stop])
+  func `a large message leaves a slow parent for a neighbour that has all of it`(lost: UInt8?) throws {
     let members = try world.cluster(4, configuration: World.roomy)
     let (reader, bytes) = (members[3], World.bytes(1_000_000))
     for _ in 0..<3 {
@@ -49,7 +57,20 @@ struct TransferSourceTests {
     }
     let parent = try #require(world.sent.last { $0.destination == reader.endpoint && $0.bytes.count > 1_000 })
     limit(bytesPerSecond: 100_000) { $0.source == parent.source && $0.destination == reader.endpoint }
+    let isOverRate = world.isLost
     for count in 4...6 {
+      let begun = world.now
+      var stops = 0
+      world.isLost = { [unowned world, self] packet in
+        guard let lost, packet.bytes.count < 300, has(lost, of: members[0], in: packet) else {
+          return isOverRate(packet)
+        }
+        if lost == MessageKind.have {
+          return packet.destination == reader.endpoint && world.now < begun + 400 * World.millisecond
+        }
+        stops += packet.source == reader.endpoint ? 1 : 0
+        return stops == 1
+      }
       try world.broadcast(large: bytes, from: members[0])
       // The parent would need ten seconds.
       #expect(world.run(2_000) { reader.deliveries.count == count })
