@@ -28,10 +28,9 @@ struct LossEvidence {
   var isPassed: Bool = false
   /// Whether that neighbour has evicted the message. The sender has then evicted it too.
   var isEvicted: Bool = false
-  /// Whether the message needs no wait of its own, because it is history, was already missing at the previous gap,
-  /// or keeps another large message out of the table of transfers.
+  /// Whether the message needs no wait of its own, because it is history, or was already missing at the previous gap.
   var isOverdue: Bool = false
-  /// Whether the member has no room for the sender's later messages while it waits.
+  /// Whether the member has no room for later messages while it waits: in its log, or in its table of transfers.
   var isBlocking: Bool = false
   /// The oldest of the neighbours' latest answers that they neither have nor expect the message; zero if one has not said so.
   var deniedAt: Instant = Instant()
@@ -73,8 +72,13 @@ struct LossRule: BitwiseCopyable {
   /// Returns from when the neighbours' answers decide.
   func waitEnd(_ evidence: LossEvidence) -> Instant {
     guard evidence.isLinked else { return .never }
-    if evidence.isPassed, evidence.isOverdue || evidence.isBlocking {
-      return max(evidence.stalledAt, evidence.offeredAt + (evidence.isOverdue ? 0 : blockedWait))
+    if evidence.isPassed, evidence.isOverdue { return max(evidence.stalledAt, evidence.offeredAt) }
+    if evidence.isPassed, evidence.isBlocking {
+      // In a flood, a wait for each large message would keep the member behind for ever. So it waits only for its links to form,
+      // and only with a budget: otherwise, senders would wait with it.
+      let linkTime: Nanoseconds = evidence.sender.hasBudget ? shortWait : 0
+      let end: Instant = evidence.isLarge ? evidence.linkedSince + linkTime : evidence.offeredAt + blockedWait
+      return max(evidence.stalledAt, end)
     }
     let sender: RunStatus = evidence.sender.status
     let start: Instant = max(evidence.linkedSince, sender.since)

@@ -38,7 +38,7 @@ extension Transfers {
       stalledAt: stalledAt,
       offeredAt: isOffered ? .never : isEvicted ? transfer.sentAt.latest(at: transfer.startedAt) : stalledAt,
       isPassed: isPassed, isEvicted: isEvicted,
-      isOverdue: isEvicted && (isHistory || !waiting.isEmpty),
+      isOverdue: isEvicted && isHistory, isBlocking: isEvicted && !waiting.isEmpty,
       deniedAt: transfer.deniedAt(on: routes.up))
   }
 

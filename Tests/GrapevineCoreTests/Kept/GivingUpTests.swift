@@ -55,6 +55,25 @@ struct GivingUpTests {
     expect(members[0].node.cause(ofGapFrom: members[1].id) == ("m2", false))
   }
 
+  /// A hundred messages overfill the table of transfers.
+  @Test(arguments: [10, 100])
+  func `a returning member waits for further links, although its first neighbour has evicted the messages`(
+    count: Int
+  ) throws {
+    let (sender, small, reader) = (try start(1), try start(2, keptBytes: 0), try start(3))
+    world.run(10_000)
+    world.isolate(reader)
+    world.run(10_000)
+    try world.send(count, of: [20_000], from: sender, every: 20)
+    world.run(40_000)
+    world.isLost = { Set([$0.source, $0.destination]) == [sender.endpoint, reader.endpoint] }
+    try #require(world.run(30_000) { reader.node.links.slot(ofMember: small.id.value) != nil })
+    world.run(1_500)
+    world.isLost = { _ in false }
+    world.run(10_000)
+    #expect(reader.deliveries.count == count && reader.gaps == [])
+  }
+
   @Test func `newcomers with parts of a replaced sender's message do not wait for each other`() throws {
     let members = try (1...2).map { try start($0) }
     world.run(10_000)

@@ -46,11 +46,12 @@ struct LossRuleTests {
     Case(.absent, [.old], 120),
     Case(.unknown, [.passed, .noBudget], 5),
     // The member cannot wait, or need not.
-    Case(.absent, [.passed, .blocking], 2),
+    Case(.absent, [.passed, .blocking], small: 2, large: 0),
     Case(.absent, [.passed, .overdue], 0),
     Case(.absent, [.blocking, .overdue], 120),
     // Links need time to form, also when the first neighbour is the sender.
     Case(.present, [.passed, .evicted, .linkedAt20], 25),
+    Case(.present, [.passed, .evicted, .blocking, .linkedAt20], small: 2, large: 25),
     Case(.absent, [.linkedAt20], 140),
     Case(.present, [.passed, .isolated], small: nil, large: 120),
     // A neighbour does not deny it.
