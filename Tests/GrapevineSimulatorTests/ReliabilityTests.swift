@@ -112,12 +112,14 @@ struct HorizonTests {
     configuration.streamCapacity = 64
     configuration.sequenceWindow = 256
     configuration.stallLimit = .milliseconds(100)
-    configuration.viewTarget = 5
     return configuration
   }
 
-  /// Broadcasts far more than the logs hold while most datagrams are lost. The sender must make 20 messages a second.
-  private static func run(seed: UInt64) throws -> (accounts: [Account], broadcasts: UInt64) {
+  /// Broadcasts far more than the logs hold while most datagrams are lost. Each neighbour may stall the sender in turn, so the
+  /// sender must make 20 messages a second with five neighbours, and 9 with eleven.
+  private static func run(seed: UInt64, view: Int?) throws -> (accounts: [Account], broadcasts: UInt64) {
+    var configuration = configuration
+    if let view { configuration.viewTarget = view }
     let simulation = try Simulation(seed: seed, configuration: configuration)
     simulation.start(contacts: [])
     for _ in 1..<nodes { simulation.start(contacts: [0]) }
@@ -134,22 +136,22 @@ struct HorizonTests {
     simulation.run(until: second(20))
     simulation.model.loss = 0.6
     var broadcasts: UInt64 = 0
-    while broadcasts < messages, simulation.now < second(20 + messages / 20) {
+    while broadcasts < messages, simulation.now < second(20 + messages / UInt64(100 / (view ?? nodes - 1))) {
       if simulation.broadcast([1], from: 0) != nil { broadcasts += 1 }
       simulation.run(until: simulation.now + 10_000_000)
     }
     simulation.run(until: simulation.now + 1_000_000_000)
     simulation.model.loss = 0
-    simulation.run(until: simulation.now + 144_000_000_000)
+    simulation.run(until: simulation.now + 60_000_000_000)
     simulation.observer = nil
     return (accounts, broadcasts)
   }
 
   @Test(
     "with a log far too small, every message is delivered or reported as a gap",
-    arguments: 1...5 as ClosedRange<UInt64>)
-  func crippled(seed: UInt64) throws {
-    let (accounts, broadcasts) = try Self.run(seed: seed)
+    arguments: 1...5 as ClosedRange<UInt64>, [nil, 5])
+  func crippled(seed: UInt64, view: Int?) throws {
+    let (accounts, broadcasts) = try Self.run(seed: seed, view: view)
     #expect(broadcasts == Self.messages)
     #expect(accounts.map(\.lost).reduce(0, +) > 0, "the log was large enough: nothing was tested")
     for (node, account) in accounts.enumerated().dropFirst() {

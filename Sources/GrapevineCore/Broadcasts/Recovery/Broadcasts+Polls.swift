@@ -85,9 +85,12 @@ extension Broadcasts {
       let isCopied: Bool = isCopying && offered <= store[place].departed.unkeptHigh
       guard isCopied || isFetching else { continue }
       let next: UInt64 = isCopied ? offered : max(offered, stream.floor &+ 1, store[place].droppedHigh &+ 1)
-      // A neighbour with an earlier hole may have the message behind that hole. Only our requests will show that.
+      // A neighbour with an earlier hole may have the message behind that hole. Only our requests and polls will show that.
+      // If it merely expects the message, it may be expecting it from this node.
+      let isDenied: Bool = recovery.polls.received(for: place, on: slot)?.answer.lacks(next) ?? false
       let isHopeful: Bool =
-        !isCopied && theirs.floor &+ 1 < next && recovery[place].requests.count < Recovery.fruitlessLimit
+        !isCopied && !isDenied && theirs.floor &+ 1 < next
+        && recovery[place].requests.count < Recovery.fruitlessLimit
       if next <= min(range.last, isHopeful ? theirs.high : theirs.floor) { first = min(first ?? .max, next) }
     }
     return first

@@ -25,6 +25,9 @@ struct PollAnswer: Equatable {
   /// Whether the neighbour keeps a message.
   func offers(_ sequence: UInt64) -> Bool { sequence > lacked && sequence &- lacked <= count }
 
+  /// Whether the neighbour has said that it does not keep a polled message, although it may expect it.
+  func lacks(_ sequence: UInt64) -> Bool { sequence <= lacked || sequence == lacked &+ 1 && count == 0 }
+
   func write(to writer: inout Writer) {
     writer.write(MessageKind.lowest)
     writer.write(origin)

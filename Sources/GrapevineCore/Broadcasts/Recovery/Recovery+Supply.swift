@@ -42,8 +42,7 @@ extension Recovery {
         supply.holders.insert(slot)
         continue
       }
-      let isGapless: Bool = theirs.floor >= wanted && !theirs.isSkipped
-      let answer: PollAnswer? = isGapless ? nil : polls.received(for: place, on: slot)?.answer
+      let answer: PollAnswer? = answer(about: place, from: slot, streams)
       if answer?.offers(wanted) == true {
         supply.holders.insert(slot)
         supply.offering.insert(slot)
@@ -54,7 +53,7 @@ extension Recovery {
         if answer.map({ $0.lacked < wanted }) ?? true { supply.others.insert(slot) }
       } else {
         supply.forgetful.insert(slot)
-        if isGapless { supply.gapless.insert(slot) }
+        if !theirs.isSkipped { supply.gapless.insert(slot) }
         if lacksAny(of: place, after: theirs.low &- 1, through: theirs.floor, streams) {
           supply.others.insert(slot)
         }
@@ -68,6 +67,16 @@ extension Recovery {
     return supply
   }
 
+  /// Returns a neighbour's answer to the last poll, unless its digest says more.
+  ///
+  /// A neighbour that is beyond the first missing message and has no gap offers all that it keeps. It may have evicted messages
+  /// since its answer, and it is not polled again.
+  func answer(about place: Int, from slot: Int, _ streams: borrowing StreamTable) -> PollAnswer? {
+    let theirs: LinkProgress = streams[place, on: slot]
+    guard theirs.floor <= streams[place].floor || theirs.isSkipped else { return nil }
+    return polls.received(for: place, on: slot)?.answer
+  }
+
   private func lacksAny(
     of place: Int, after position: UInt64, through last: UInt64, _ streams: borrowing StreamTable
   ) -> Bool {
@@ -79,7 +88,7 @@ extension Recovery {
   func firstFetched(of place: Int, in range: SequenceRange, from slot: Int, _ streams: borrowing StreamTable)
     -> UInt64?
   {
-    guard let answer = polls.received(for: place, on: slot)?.answer,
+    guard let answer = answer(about: place, from: slot, streams),
       answer.offers(streams[place].floor &+ 1), self[place].requests.count < Self.fruitlessLimit
     else { return nil }
     let next: UInt64 = max(range.first, streams[place].floor &+ 1)
