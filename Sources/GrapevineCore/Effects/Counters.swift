@@ -26,8 +26,8 @@ public struct Counters: Sendable, Equatable {
   public var broadcasts: UInt64 = 0
   /// Reliable broadcasts that this member sent directly to every member.
   public var broadcastsInOneHop: UInt64 = 0
-  /// Reliable broadcasts of this member that other members had to forward. If this rises in a small cluster,
-  /// grapevine info gives the reason.
+  /// Reliable broadcasts of this member that took the tree, including tuple writes. One broadcast does so after each change
+  /// of links. If this keeps rising in a small cluster, grapevine info gives the reason.
   public var broadcastsByTree: UInt64 = 0
   /// Broadcast messages delivered to the application.
   public var deliveries: UInt64 = 0

@@ -68,6 +68,7 @@ extension Node {
     if links.up.contains(where: { membership.table.place(ofAnyRun: links[$0].peer) == nil }) {
       return .unlistedNeighbour
     }
+    guard links.count > 1 else { return nil }
     if links.up.contains(where: { links[$0].level < .release8 }) { return .olderNeighbour }
     return limits.isOn ? .rateLimit : nil
   }

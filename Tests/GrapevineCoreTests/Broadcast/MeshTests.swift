@@ -68,6 +68,29 @@ struct MeshTests {
     #expect(detours < 20)
   }
 
+  @Test func `a message that is sent without any link shows no slow uplink`() throws {
+    let members = try cluster(3)
+    world.isolate(members[0])
+    try #require(world.run(20_000) { members[0].node.links.up.isEmpty })
+    try world.broadcast("alone", from: members[0])
+    #expect(members[0].node.broadcasts.oneHop.hold(at: world.now) == nil)
+  }
+
+  @Test func `the counters and the reason show which path messages take`() throws {
+    let sender = try cluster(4)[0]
+    func send(_ length: Int) throws -> [UInt64] {
+      let before = sender.counters
+      try world.broadcast(bytes: World.bytes(length), from: sender)
+      return [\Counters.broadcastsInOneHop, \.broadcastsByTree].map {
+        sender.counters[keyPath: $0] - before[keyPath: $0]
+      }
+    }
+    #expect(try send(100) == [1, 0] && sender.node.treeReason(now: world.now) == nil)
+    world.run(100)
+    let burst = try (0..<100).map { _ in try send(400) }
+    #expect(burst.last == [0, 1] && sender.node.treeReason(now: world.now) == .load)
+  }
+
   @Test func `a message that its sender's link has lost is requested from another member`() throws {
     let members = try cluster(5)
     let (lossy, receiver, other) = (members[0], members[1], members[2])

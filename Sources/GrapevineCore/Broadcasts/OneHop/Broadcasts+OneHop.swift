@@ -63,7 +63,7 @@ extension Broadcasts {
   /// Whether copies wait in a router, wait in this node, or are dropped by a policer. One link alone may lead to a slow neighbour.
   private func isUplinkOverloaded(_ links: borrowing Links, now: Instant) -> Bool {
     oneHop.queue.hasQueue || links.up.count { hasQueue($0, links, now: now) } > 1
-      || links.up.allSatisfy { links[$0].sent.lossShare > 65_536 / 3 }
+      || links.up.count > 1 && links.up.allSatisfy { links[$0].sent.lossShare > 65_536 / 3 }
   }
 
   /// Whether pushes wait for a neighbour that answers, and for longer than a light burst does.
