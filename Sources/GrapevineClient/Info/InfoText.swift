@@ -98,7 +98,9 @@ enum InfoText {
     guard let present = info["tupleProgress"]?["present"]?.count,
       let expected = info["tupleProgress"]?["expected"]?.count
     else { return nil }
-    guard present < expected else { return "it is synchronizing its tuples, or waiting for a seed" }
+    guard present < expected else {
+      return "it is synchronizing its tuples, or waiting for a seed or a suspected member"
+    }
     return "it has \(present) of \(expected) tuples"
   }
 
