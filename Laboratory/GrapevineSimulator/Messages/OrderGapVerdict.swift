@@ -23,15 +23,15 @@ struct OrderGapVerdict {
   private let limits: RunLimits
   /// By sender, its messages.
   private var streams: [MemberID: [Int]] = [:]
-  /// By sender, the first `orderGap` of each life that named one of its messages.
-  private var firstGaps: [MemberID: [Int: ReportedOrderGap]] = [:]
+  /// By sender, the `orderGap` events that named one of its messages.
+  private var gaps: [MemberID: [ReportedOrderGap]] = [:]
 
   init(_ history: MessageHistory, _ limits: RunLimits) {
     (self.history, self.limits) = (history, limits)
     for (index, message) in history.messages.enumerated() {
       streams[message.id.origin, default: []].append(index)
     }
-    for gap in history.orderGaps.reversed() { firstGaps[gap.missing.origin, default: [:]][gap.life] = gap }
+    for gap in history.orderGaps { gaps[gap.missing.origin, default: []].append(gap) }
   }
 
   /// Fails each `orderGap` that has none of the documented reasons.
@@ -40,7 +40,9 @@ struct OrderGapVerdict {
     // A member that stops waiting for one dependency delivers the message, and names all its missing dependencies.
     var released: [[Int]: OracleException] = [:]
     for (gap, reason) in zip(history.orderGaps, reasons) {
-      if let reason, let passing = gap.passing { released[[gap.life, passing]] = reason }
+      guard let reason, let passing = gap.passing, reason != .dependencyLost, reason != .dependencyIsHistory
+      else { continue }
+      released[[gap.life, passing]] = reason
     }
     for (gap, reason) in zip(history.orderGaps, reasons) {
       if let exception = reason ?? gap.passing.flatMap({ released[[gap.life, $0]] }) {
@@ -57,43 +59,60 @@ struct OrderGapVerdict {
 
   private func reason(for gap: ReportedOrderGap) -> OracleException? {
     let life: MemberLife = history.lives[gap.life]
-    if life.firstLosses[gap.missing.origin] ?? .max <= gap.missing.sequence { return .dependencyLost }
     let stream: [Int] = streams[gap.missing.origin] ?? []
-    if let first = stream.first, !history.isAfterJoin(first, of: gap.life) { return .dependencyIsHistory }
+    let named: ArraySlice<Int> = stream.prefix(
+      stream.boundary { history.messages[$0].id.sequence > gap.missing.sequence })
+    // A loss, or the start of the history, excuses no message that is still to come.
+    let awaited: Int? = named.last {
+      history.isDue($0, to: gap.life) && min(life[$0].deliveredAt, life[$0].reportedAt) > gap.time
+    }
+    if awaited == nil {
+      if life.firstLosses[gap.missing.origin] ?? .max <= gap.missing.sequence { return .dependencyLost }
+      if let first = stream.first, !history.isAfterJoin(first, of: gap.life) { return .dependencyIsHistory }
+    }
     let rules: OrderRules = limits.configuration.order
     let isRetaining: Bool = limits.retainingMembers.contains(life.member)
     let hasTimeout: Bool = !isRetaining || rules.patience != OrderRules().patience
     let patience: Double = hasTimeout ? Double(rules.patience.asNanoseconds) / 1e9 : Self.longestWait
-    let sentAt: Instant? = (gap.earliest ?? stream.first).map { history.messages[$0].sentAt }
-    if gap.time >= (sentAt ?? Instant()).moved(by: patience) { return .patienceExpired }
-    if rules.holdBackMessages != OrderRules().holdBackMessages || !isRetaining && mayBeFull(at: gap) {
-      return .holdBackFull
-    }
-    let missedAt: Instant =
-      stream.last { history.messages[$0].id.sequence <= gap.missing.sequence }.map {
-        history.messages[$0].sentAt
-      } ?? .never
-    let hasWaited: Bool = gap.time >= missedAt + 2 * limits.configuration.gapPatience.asNanoseconds
-    // A member that has joined since then does not wait for the message either.
-    if hasWaited, history.lives.contains(where: { $0.joinedAt > missedAt && $0.joinedAt < gap.time }) {
-      return .anotherMemberWentOn
-    }
-    let wentOn: Bool = history.lives.indices.contains { other in
-      other != gap.life
-        && (firstGaps[gap.missing.origin]?[other]?.time ?? .never < gap.time
-          || history.lives[other].firstLosses[gap.missing.origin] ?? .max <= gap.missing.sequence)
-    }
-    return wentOn ? .anotherMemberWentOn : nil
+    if gap.time >= earliestArrival(at: gap).moved(by: patience) { return .patienceExpired }
+    if mayBeFull(at: gap, isRetaining: isRetaining) { return .holdBackFull }
+    return named.last.flatMap { hasAnotherGoneOn(at: gap, without: $0) ? .anotherMemberWentOn : nil }
   }
 
-  /// Whether enough messages were waiting to fill half of a hold-back buffer that has grown to its limit.
+  /// Returns when the delivered message can first have reached the member. Its wait cannot begin before that.
+  private func earliestArrival(at gap: ReportedOrderGap) -> Instant {
+    let life: MemberLife = history.lives[gap.life]
+    let sentAt: Instant =
+      (gap.earliest ?? streams[gap.missing.origin]?.first).map { history.messages[$0].sentAt } ?? Instant()
+    let start: Instant? = life.runs.map { history.runs[$0].start }.last { $0 <= gap.time }
+    let pause: Outage? = history.outages.first { $0.member == life.member && $0.time.contains(sentAt) }
+    return max(sentAt, start ?? sentAt, pause?.time.upperBound ?? sentAt)
+  }
+
+  /// Whether another member has stopped waiting for a message and has then sent, and this member has waited for `gapPatience`.
+  private func hasAnotherGoneOn(at gap: ReportedOrderGap, without message: Int) -> Bool {
+    let missedAt: Instant = history.messages[message].sentAt
+    guard gap.time >= missedAt + limits.configuration.gapPatience.asNanoseconds else { return false }
+    let later: ArraySlice<SentMessage> = history.messages[message...].prefix { $0.sentAt < gap.time }
+    return Set(later.map { history.runs[$0.run].life }).subtracting([gap.life]).contains { other in
+      // A member that has joined since then does not wait for the message either.
+      history.lives[other].joinedAt > missedAt
+        || history.lives[other].firstLosses[gap.missing.origin] ?? .max <= gap.missing.sequence
+        || gaps[gap.missing.origin, default: []].contains { $0.life == other && $0.time < gap.time }
+    }
+  }
+
+  /// Whether enough messages were waiting to fill half of the hold-back buffer, at the size that was set or that it can grow to.
   ///
   /// Messages of other topics wait in the buffer too, so all count that were sent after the oldest waiting message.
-  private func mayBeFull(at gap: ReportedOrderGap) -> Bool {
+  private func mayBeFull(at gap: ReportedOrderGap, isRetaining: Bool) -> Bool {
+    let setting: Int = limits.configuration.order.holdBackMessages
+    let isSet: Bool = setting != OrderRules().holdBackMessages
+    guard isSet || !isRetaining else { return false }
     let waiting: Range<Int> = (0..<history.messages.boundary { $0.sentAt > gap.time }).drop {
       history.lives[gap.life][$0].deliveredAt == .never || history.lives[gap.life][$0].deliveredAt < gap.time
     }
-    return waiting.count > 4 * limits.configuration.sequenceWindow
+    return waiting.count > (isSet ? setting / 2 : 4 * limits.configuration.sequenceWindow)
       || waiting.reduce(0) { $0 + history.messages[$1].shape.length } > 2 * limits.configuration.logBytes
   }
 }

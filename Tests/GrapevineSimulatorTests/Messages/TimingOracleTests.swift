@@ -165,4 +165,24 @@ struct TimingOracleTests {
     cluster.deliver(0, at: 12)
     #expect(cluster.broken == (hasWaited ? [] : [.needlessOrderGap]))
   }
+
+  @Test(arguments: [0, 1]) func `a lost message excuses no orderGap about a later message`(missing: Int) {
+    for _ in 0...2 { cluster.send(100, at: 10, order: .causal, reaching: [2]) }
+    cluster.lose(0, at: 10.5)
+    cluster.pass(missing + 1, without: missing, at: 11)
+    cluster.deliver(2 - missing, at: 11.5)
+    #expect(cluster.broken.contains(.needlessOrderGap) == (missing == 1))
+  }
+
+  @Test(arguments: [false, true]) func `the patience of a restarted member begins at its start`(
+    hasWaited: Bool
+  ) {
+    cluster.limits.configuration.order.patience = .seconds(5)
+    cluster.kill(1, at: 5)
+    for _ in 0...1 { cluster.send(100, at: 10, order: .fifo, reaching: [2]) }
+    cluster.start(1, at: 20)
+    cluster.pass(1, without: 0, at: hasWaited ? 25 : 21)
+    cluster.deliver(0, at: 26)
+    #expect(cluster.broken.contains(.needlessOrderGap) == !hasWaited)
+  }
 }
