@@ -21,7 +21,7 @@ package enum OracleException: String, CaseIterable, Sendable {
 
   // MARK: Neighbours that lack a lost message
 
-  /// The neighbour was within one maximum-size message of its retention limit. It evicts whole messages.
+  /// The neighbour was within one maximum-size message of its retention limit. It evicts whole messages, also to reorder its log.
   case nearRetentionLimit = "retention: near the limit"
   /// The neighbour retained a large message beyond its limit, and then restarted.
   case beyondLimitAtRestart = "retention: beyond the limit at a restart"
@@ -46,6 +46,8 @@ package enum OracleException: String, CaseIterable, Sendable {
   case earlierMessage = "delay: waited for an earlier message"
   /// An ordered message waited for an earlier message that was lost. Between running members, the wait is limited to 45 s.
   case lostEarlierMessage = "delay: waited for a lost message"
+  /// The network loses datagrams at random. Congestion control needs about 20 round trips to tell such loss from a policer.
+  case lossyLongPath = "delay: random loss on a long path"
   /// In `--order`, a message may take 45 s longer than its traffic needs.
   case delayOnHostileNetwork = "delay: hostile network"
 
@@ -79,8 +81,6 @@ package enum OracleException: String, CaseIterable, Sendable {
 
   /// A member with a wrong clock wrote the key, or an old value returned. The members only need to agree on the key.
   case onlyAgreement = "key: only agreement"
-  /// An old value returned after a tombstone was released, and a wrong clock had dated the value or the removal.
-  case returnAfterWrongClock = "old value: dated by a wrong clock"
   /// An old value returned after a later tuple had expired, or its writer had exited. Such tuples may leave no removed key.
   case returnAfterExpiry = "old value: outlived an expired tuple"
   /// A member stored an older tombstone of a removed key, which no watcher sees.
@@ -89,8 +89,6 @@ package enum OracleException: String, CaseIterable, Sendable {
   case expiryAtWrongClock = "expiry: wrong clock"
   /// A tuple expires so close to the end of the run that correct clocks may disagree, or the run had a wrong clock.
   case expiryUndecided = "expiry: undecided at the end"
-  /// A tombstone was released without a removed key, because of a wrong clock.
-  case releasedAtWrongClock = "removal: forgotten by a wrong clock"
 
   /// The exceptions of `--messages` and `--order`.
   package static var ofMessages: [OracleException] { Array(allCases.prefix { $0 != .onlyAgreement }) }

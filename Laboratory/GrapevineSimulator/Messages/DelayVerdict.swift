@@ -95,7 +95,8 @@ struct DelayVerdict {
         return .lostEarlierMessage
       }
     }
-    return limits.hostileUntil != nil && idle <= Self.silenceLimit ? .delayOnHostileNetwork : nil
+    if limits.hostileUntil != nil, idle <= Self.silenceLimit { return .delayOnHostileNetwork }
+    return idle <= limits.stallLimit + limits.lossTestTime ? .lossyLongPath : nil
   }
 
   /// Returns when a life had finished with all messages that an ordered message may wait for.

@@ -146,9 +146,11 @@ struct LogWitness {
     {
       return true
     }
-    // A log leaves the end of its ring unused.
+    // A log leaves the end of its ring unused. To move a needed message to its end, it evicts others for a copy.
+    let copy: Int = margin == MessagePlan.longest ? limits.loggedLimit : 0
     let isInLog: Bool =
-      use.payloadBytes + 2 * limits.loggedLimit < limits.logBytes && use.messages + 1 < limits.logMessages
+      use.payloadBytes + 2 * limits.loggedLimit + copy < limits.logBytes
+      && use.messages + 1 < limits.logMessages
     guard sent.shape.length > limits.loggedLimit else { return isInLog }
     return isInLog && use.largeMessages < Self.mostTransfers && age < TransferRules().linger.asNanoseconds
   }

@@ -19,6 +19,9 @@ struct RunLimits {
   var copies: Int = 1
   /// The longest round trip of the access links, in seconds.
   var roundTrip: Double = 0
+  /// The seconds that congestion control may take to recognize random loss; 0 without such loss. It counts 64 datagrams with the
+  /// first window of ten, and 64 more with half of that window.
+  var lossTestTime: Double = 0
   /// By member, the messages a second that a slow reader takes.
   var readRates: [Int: Int] = [:]
   /// Whether every member stops waiting for slow members.
@@ -39,8 +42,6 @@ struct RunLimits {
   /// The seconds that members may take to detect a failure, or to link after an absence. Chosen here: twice `linkTimeout`, and
   /// the handshakes.
   var linkTime: Double { 10 + 10 * roundTrip }
-  /// Whether a member may be slower than the others.
-  var hasUnequalMembers: Bool { roundTrip > 0 || !readRates.isEmpty }
 
   /// Returns the seconds of the uplinks that a new message may use. Chosen here: every copy twice, for repairs and congestion control.
   func forwardingTime(of length: Int) -> Double { 2 * Double(copies) * Self.bytes(length) / uplink }
@@ -84,6 +85,7 @@ extension RunLimits {
       downlinks[member] = share * Double(down.bytesPerSecond) / Double(sites.count { $0 === site })
     }
     (configuration, roundTrip) = (plan.configuration, plan.access.longestRoundTrip)
+    lossTestTime = plan.network.loss > 0 ? 20 * roundTrip : 0
     let wholeTrip: Double = roundTrip + 2 * Double(plan.network.delayHigh.asNanoseconds) / 1e9
     // One sender may fill a third of a log.
     let window: Int = min(plan.network.receiveBufferBytes, configuration.logBytes / 3)

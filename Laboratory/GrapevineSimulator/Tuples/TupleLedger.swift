@@ -247,10 +247,9 @@ extension TupleLedger {
     guard let floor = seats[process].floors[key], record.version < floor else { return }
     if repeatsRemoval(record, of: key, at: seats[process]) { return exceptions.add(.olderTombstone) }
     if let removal = seats[process].givenUp[key], record.version < removal,
-      case let isWild = write.isWild || writes[key, removal]?.isWild == true,
-      isWild || writes[key, removal].map({ outlasts(write, record.version, $0) }) == true
+      writes[key, removal].map({ outlasts(write, record.version, $0) }) == true
     {
-      exceptions.add(isWild ? .returnAfterWrongClock : .returnAfterExpiry)
+      exceptions.add(.returnAfterExpiry)
       lateReturns += 1
       contested.insert(key)
       seats[process].floors[key] = record.version
@@ -287,8 +286,6 @@ extension TupleLedger {
     guard removal.isRemoval, record.version.writer.value != .max else { return }
     let date: TupleClock? = simulation.processes[process].node?.pointee.removalDate(of: key)
     if date ?? TupleClock(bits: 0) < record.version.clock {
-      // One dated long ago by a wrong clock is forgotten at once.
-      if seats[process].isWild || removal.isWild { return exceptions.add(.releasedAtWrongClock) }
       fail(
         "\(process) gave up the removal \(record.version) of \(name(key)) without a removed key", simulation)
     }
