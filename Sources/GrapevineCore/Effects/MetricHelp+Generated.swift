@@ -11,7 +11,7 @@ extension MetricHelp {
     bytes_after_compression Compressed size of the large messages and tuples that were sent compressed.
     broadcasts Messages that this member broadcast, including internal messages such as tuple updates.
     broadcasts_in_one_hop Reliable broadcasts that this member sent directly to every member.
-    broadcasts_by_tree Reliable broadcasts of this member that other members had to forward. If this rises in a small cluster, grapevine info gives the reason.
+    broadcasts_by_tree Reliable broadcasts of this member that took the tree, including tuple writes. One broadcast does so after each change of links. If this keeps rising in a small cluster, grapevine info gives the reason.
     deliveries Broadcast messages delivered to the application.
     copies_sent Copies of broadcast messages sent to neighbours, including forwarded and retransmitted messages.
     copies_received Copies of broadcast messages received from neighbours, including duplicates.
