@@ -103,6 +103,7 @@ extension OrderKeeper {
       let awaited = (waiting.awaitedOrigin, waiting.awaitedSequence)
       guard awaited.0 != 0, involvesHistory(waiting, streams), !isComing(awaited, streams) else { continue }
       if patience.followsRecovery, Self.isKnown(awaited, streams) { continue }
+      guard !dependsOnNewMessage(place, streams) else { continue }
       history.hasPassedHole = true
       guard goOn(place, streams, counters: &counters, into: &effects), held.ready == nil,
         looks &- looksBefore < Self.stepLimit
@@ -111,6 +112,22 @@ extension OrderKeeper {
       next = held.oldest
     }
     return true
+  }
+
+  /// Whether a held message is no history, and also lacks a dependency that is no history. A release would pass all dependencies.
+  private mutating func dependsOnNewMessage(_ place: Int, _ streams: borrowing StreamTable) -> Bool {
+    let waiting: HeldMessage = held[place]
+    guard !waiting.arrival.traits.contains(.history),
+      let message = try? OrderedMessage(held.payload(place), sequence: waiting.sequence)
+    else { return false }
+    var missing: MessageName? = predecessor(message.predecessor, of: waiting.name, streams)
+    message.forEachDependency { origin, sequence in
+      if missing.map({ isBeforeStart($0, streams) }) ?? true {
+        missing = pending((origin, sequence), streams)
+      }
+      return true
+    }
+    return missing.map { !isBeforeStart($0, streams) } ?? false
   }
 
   /// Whether a held message, or the one that it waits for, was sent before this node joined. Any other message is delivered or

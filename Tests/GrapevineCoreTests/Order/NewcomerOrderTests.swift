@@ -113,6 +113,42 @@ struct NewcomerOrderTests {
     #expect(members[2].node.heldBackCount == 1)
   }
 
+  @Test func `a new message that waits for unknown history does not overtake another new message`() throws {
+    let world = World()
+    let members = try world.cluster(4, configuration: World.listed)
+    let (relay, newcomer) = (members[2].endpoint, World.endpoint(9))
+    var withheld = ["question": members.map(\.endpoint), "fact": [relay]]
+    world.isLost = { packet in
+      let ends = [packet.source, packet.destination]
+      return ends.contains(newcomer) && !ends.contains(relay)
+        || withheld.contains {
+          $1.contains(packet.destination) && packet.bytes.firstRange(of: $0.utf8) != nil
+        }
+    }
+    func send(_ text: String, from member: Int, order: MessageOrder = .causal) throws {
+      try world.broadcast(text, from: members[member], topic: "", order: order)
+      world.run(200)
+    }
+    world.run(6_000)
+    try send("question", from: 3)
+    try send("other", from: 3, order: .unordered)
+    let late = try world.add(9, configuration: World.listed)
+    world.join(late, [relay])
+    world.run(2_000)
+    try send("fact", from: 0)
+    // The newcomer looks at the answer's latest dependency first.
+    withheld["question"] = [relay]
+    try #require(world.run(2_000) { members[1].texts.contains("question") })
+    try send("answer", from: 1)
+    let awaited = late.node.order.held.oldest.map { late.node.order.held[$0].awaitedOrigin }
+    let isHistory = late.node.order.isBeforeStart((4, 1), late.node.broadcasts.streams)
+    try #require(awaited == 4 && isHistory)
+    world.run(3_000)
+    #expect(!late.texts.contains("answer"))
+    withheld["fact"] = nil
+    #expect(world.run(40_000) { late.texts.suffix(2) == ["fact", "answer"] })
+  }
+
   @Test("the record of abandoned messages is exact, except between two holes")
   func account() {
     var history = StreamHistory()
