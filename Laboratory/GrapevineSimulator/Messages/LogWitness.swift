@@ -30,6 +30,8 @@ struct LogWitness {
   private var saved: [Int: Set<Int>] = [:]
   /// By member, the history that its neighbours had when it joined, each message with the reason why it need not fetch it, if any.
   private var history: [Int: [Int: OracleException?]] = [:]
+  /// By member, when its request for a copy of that history has reached a neighbour, at the latest.
+  private var copiedAt: [Int: Instant] = [:]
   /// By member, the present outages that began while it was fetching that history.
   private var interruptions: [Int: Int] = [:]
 
@@ -51,12 +53,23 @@ struct LogWitness {
     let neighbours: [Int] = simulation.neighbours(of: member)
     var (found, bytes): ([Int: OracleException?], Int) = ([:], 0)
     for message in ledger.history.messages.indices.reversed() {
-      let shape: Burst.Message = ledger.history.messages[message].shape
-      bytes += shape.length + (shape.topic == 0 ? Self.entryBytes.plain : Self.entryBytes.topic)
+      bytes += logBytes(of: message)
       guard bytes <= plan.configuration.logBytes else { break }
       if neighbours.contains(where: { keeps(message, at: $0) }) { found[message] = .some(nil) }
     }
     history[member] = found
+    copiedAt[member] = simulation.now.moved(by: 0.25 + 2 * limits.roundTrip)
+  }
+
+  private func logBytes(of message: Int) -> Int {
+    let shape: Burst.Message = ledger.history.messages[message].shape
+    return shape.length + (shape.topic == 0 ? Self.entryBytes.plain : Self.entryBytes.topic)
+  }
+
+  /// Whether later messages had pushed a message out of the history when a newcomer's request for a copy arrived.
+  private func hasLeftHistory(_ message: Int, of member: Int) -> Bool {
+    let end: Int = ledger.history.messages.boundary { $0.sentAt > copiedAt[member] ?? Instant() }
+    return (message..<max(message, end)).reduce(0) { $0 + logBytes(of: $1) } > plan.configuration.logBytes
   }
 
   /// Returns the newcomers that are fetching history.
@@ -113,6 +126,7 @@ struct LogWitness {
       let fits: Bool = use.bytes + length <= plan.members[neighbour].keptBytes ?? .max
       (fault, exception) = ("had lost it in an orderly restart", fits ? nil : .beyondLimitAtRestart)
     } else if let reason = history[neighbour]?[message] {
+      if hasLeftHistory(message, of: neighbour) { return GapFinding(exceptions: [.nearRetentionLimit]) }
       // A crash may end the fetching.
       let isInterrupted: Bool =
         ledger.history.messages[message].hasLostHolder || interruptions[neighbour, default: 0] > 0

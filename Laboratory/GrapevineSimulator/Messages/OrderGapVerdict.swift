@@ -62,9 +62,10 @@ struct OrderGapVerdict {
     let stream: [Int] = streams[gap.missing.origin] ?? []
     let named: ArraySlice<Int> = stream.prefix(
       stream.boundary { history.messages[$0].id.sequence > gap.missing.sequence })
-    // A loss, or the start of the history, excuses no message that is still to come.
+    // A loss, or the start of the history, excuses no message that a longer wait would have brought.
     let awaited: Int? = named.last {
-      history.isDue($0, to: gap.life) && min(life[$0].deliveredAt, life[$0].reportedAt) > gap.time
+      history.isDue($0, to: gap.life) && life[$0].deliveredAt != .never
+        && min(life[$0].deliveredAt, life[$0].reportedAt) > gap.time
     }
     if awaited == nil {
       if life.firstLosses[gap.missing.origin] ?? .max <= gap.missing.sequence { return .dependencyLost }
@@ -75,7 +76,7 @@ struct OrderGapVerdict {
     let hasTimeout: Bool = !isRetaining || rules.patience != OrderRules().patience
     let patience: Double = hasTimeout ? Double(rules.patience.asNanoseconds) / 1e9 : Self.longestWait
     if gap.time >= earliestArrival(at: gap).moved(by: patience) { return .patienceExpired }
-    if mayBeFull(at: gap, isRetaining: isRetaining) { return .holdBackFull }
+    if mayBeFull(at: gap, since: named.last, isRetaining: isRetaining) { return .holdBackFull }
     return named.last.flatMap { hasAnotherGoneOn(at: gap, without: $0) ? .anotherMemberWentOn : nil }
   }
 
@@ -104,13 +105,14 @@ struct OrderGapVerdict {
 
   /// Whether enough messages were waiting to fill half of the hold-back buffer, at the size that was set or that it can grow to.
   ///
-  /// Messages of other topics wait in the buffer too, so all count that were sent after the oldest waiting message.
-  private func mayBeFull(at gap: ReportedOrderGap, isRetaining: Bool) -> Bool {
+  /// Messages of other topics wait in the buffer too, so all count that were sent after the oldest waiting or missing message.
+  private func mayBeFull(at gap: ReportedOrderGap, since missing: Int?, isRetaining: Bool) -> Bool {
     let setting: Int = limits.configuration.order.holdBackMessages
     let isSet: Bool = setting != OrderRules().holdBackMessages
     guard isSet || !isRetaining else { return false }
     let waiting: Range<Int> = (0..<history.messages.boundary { $0.sentAt > gap.time }).drop {
-      history.lives[gap.life][$0].deliveredAt == .never || history.lives[gap.life][$0].deliveredAt < gap.time
+      let deliveredAt: Instant = history.lives[gap.life][$0].deliveredAt
+      return $0 != missing && (deliveredAt == .never || deliveredAt < gap.time)
     }
     return waiting.count > (isSet ? setting / 2 : 4 * limits.configuration.sequenceWindow)
       || waiting.reduce(0) { $0 + history.messages[$1].shape.length } > 2 * limits.configuration.logBytes
