@@ -56,6 +56,28 @@ struct MeshTests {
     #expect(views(of: try cluster(10, configuration)).isSubset(of: 4...6))
   }
 
+  @Test func `two members that a leaving member has cut off from six full members link again soon`() throws {
+    var configuration = World.listed
+    configuration.viewTarget = 5
+    let full = try cluster(6, configuration)
+    let rest = try (7...9).map { try world.add($0, configuration: configuration) }
+    let (bridge, pair) = (rest[0], rest[1...].map(\.endpoint))
+    // The pair learns of the six only through the bridge, and cannot link to them before it has left.
+    world.isLost = { packet in
+      let ends = [packet.source, packet.destination]
+      return !ends.contains(bridge.endpoint) && ends.count(where: pair.contains) == 1
+    }
+    world.join(bridge, [full[0].endpoint])
+    for member in rest[1...] { world.join(member, [bridge.endpoint]) }
+    world.run(2_000)
+    world.leave(bridge)
+    try #require(
+      world.run(10_000) { views(of: full) == [5] && views(of: Array(rest[1...])) == [1] })
+    world.isLost = { _ in false }
+    try world.broadcast("hello", from: full[0])
+    #expect(world.run(7_000) { rest[1].texts.contains("hello") })
+  }
+
   @Test func `a killed member ends one hop among the others for less than a second`() throws {
     var members = try cluster(8)
     world.crash(members.removeLast())
