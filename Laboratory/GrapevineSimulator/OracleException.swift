@@ -22,7 +22,7 @@ package enum OracleException: String, CaseIterable, Sendable {
   // MARK: Neighbours that lack a lost message
 
   /// The neighbour was within one maximum-size message of its retention limit. It evicts whole messages, also to reorder its log.
-  /// Or the message left the history of 4 MiB between a new neighbour's join and its request for a copy.
+  /// Or it is a new member, and has fetched a whole history of 4 MiB that ends just before the message.
   case nearRetentionLimit = "retention: near the limit"
   /// The neighbour retained a large message beyond its limit, and then restarted.
   case beyondLimitAtRestart = "retention: beyond the limit at a restart"

@@ -66,10 +66,12 @@ struct LogWitness {
     return shape.length + (shape.topic == 0 ? Self.entryBytes.plain : Self.entryBytes.topic)
   }
 
-  /// Whether later messages had pushed a message out of the history when a newcomer's request for a copy arrived.
-  private func hasLeftHistory(_ message: Int, of member: Int) -> Bool {
+  /// Whether a newcomer holds a whole history from before its copy. That history ends where its supplier's log had 4 MiB, and a log
+  /// has the order of arrival, not that of sending.
+  private func hasFullHistory(_ member: Int) -> Bool {
     let end: Int = ledger.history.messages.boundary { $0.sentAt > copiedAt[member] ?? Instant() }
-    return (message..<max(message, end)).reduce(0) { $0 + logBytes(of: $1) } > plan.configuration.logBytes
+    let bytes: Int = (0..<end).reduce(0) { $0 + (keeps($1, at: member) ? logBytes(of: $1) : 0) }
+    return bytes + plan.configuration.loggedLimit > plan.configuration.logBytes
   }
 
   /// Returns the newcomers that are fetching history.
@@ -126,7 +128,7 @@ struct LogWitness {
       let fits: Bool = use.bytes + length <= plan.members[neighbour].keptBytes ?? .max
       (fault, exception) = ("had lost it in an orderly restart", fits ? nil : .beyondLimitAtRestart)
     } else if let reason = history[neighbour]?[message] {
-      if hasLeftHistory(message, of: neighbour) { return GapFinding(exceptions: [.nearRetentionLimit]) }
+      if hasFullHistory(neighbour) { return GapFinding(exceptions: [.nearRetentionLimit]) }
       // A crash may end the fetching.
       let isInterrupted: Bool =
         ledger.history.messages[message].hasLostHolder || interruptions[neighbour, default: 0] > 0
@@ -136,8 +138,8 @@ struct LogWitness {
     } else {
       return GapFinding()
     }
-    // The oldest messages are dropped whole, also for one that is then refused.
-    guard hasRoom(for: message, at: neighbour, margin: MessagePlan.longest) else {
+    // The oldest messages are dropped whole, also for one that is then refused, or for large messages that nobody fetched then.
+    guard hasRoom(for: message, at: neighbour, margin: MessagePlan.longest + use.servedBytes) else {
       return GapFinding(exceptions: [.nearRetentionLimit])
     }
     return exception.map { GapFinding(exceptions: [$0]) }
@@ -161,7 +163,7 @@ struct LogWitness {
       return true
     }
     // A log leaves the end of its ring unused. To move a needed message to its end, it evicts others for a copy.
-    let copy: Int = margin == MessagePlan.longest ? limits.loggedLimit : 0
+    let copy: Int = margin >= MessagePlan.longest ? limits.loggedLimit : 0
     let isInLog: Bool =
       use.payloadBytes + 2 * limits.loggedLimit + copy < limits.logBytes
       && use.messages + 1 < limits.logMessages

@@ -77,7 +77,10 @@ struct OrderGapVerdict {
     let patience: Double = hasTimeout ? Double(rules.patience.asNanoseconds) / 1e9 : Self.longestWait
     if gap.time >= earliestArrival(at: gap).moved(by: patience) { return .patienceExpired }
     if mayBeFull(at: gap, since: named.last, isRetaining: isRetaining) { return .holdBackFull }
-    return named.last.flatMap { hasAnotherGoneOn(at: gap, without: $0) ? .anotherMemberWentOn : nil }
+    let first: Int? = named.first { history.isDue($0, to: gap.life) && life[$0].deliveredAt >= gap.time }
+    return (first ?? named.last).flatMap {
+      hasAnotherGoneOn(at: gap, without: $0) ? .anotherMemberWentOn : nil
+    }
   }
 
   /// Returns when the delivered message can first have reached the member. Its wait cannot begin before that.
@@ -94,10 +97,12 @@ struct OrderGapVerdict {
   private func hasAnotherGoneOn(at gap: ReportedOrderGap, without message: Int) -> Bool {
     let missedAt: Instant = history.messages[message].sentAt
     guard gap.time >= missedAt + limits.configuration.gapPatience.asNanoseconds else { return false }
+    let isLarge: Bool = history.messages[message].shape.length > limits.configuration.loggedLimit
     let later: ArraySlice<SentMessage> = history.messages[message...].prefix { $0.sentAt < gap.time }
     return Set(later.map { history.runs[$0.run].life }).subtracting([gap.life]).contains { other in
-      // A member that has joined since then does not wait for the message either.
+      // A member that has joined since then does not wait for the message either, nor does one without a large message's topic.
       history.lives[other].joinedAt > missedAt
+        || isLarge && history.isAfterJoin(message, of: other) && !history.isDue(message, to: other)
         || history.lives[other].firstLosses[gap.missing.origin] ?? .max <= gap.missing.sequence
         || gaps[gap.missing.origin, default: []].contains { $0.life == other && $0.time < gap.time }
     }

@@ -85,8 +85,8 @@ extension RunLimits {
       downlinks[member] = share * Double(down.bytesPerSecond) / Double(sites.count { $0 === site })
     }
     (configuration, roundTrip) = (plan.configuration, plan.access.longestRoundTrip)
-    lossTestTime = plan.network.loss > 0 ? 20 * roundTrip : 0
     let wholeTrip: Double = roundTrip + 2 * Double(plan.network.delayHigh.asNanoseconds) / 1e9
+    lossTestTime = plan.network.loss > 0 ? 20 * wholeTrip : 0
     // One sender may fill a third of a log.
     let window: Int = min(plan.network.receiveBufferBytes, configuration.logBytes / 3)
     windowRate = share * Double(window) / wholeTrip
