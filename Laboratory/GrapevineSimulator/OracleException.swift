@@ -47,8 +47,6 @@ package enum OracleException: String, CaseIterable, Sendable {
   case earlierMessage = "delay: waited for an earlier message"
   /// An ordered message waited for an earlier message that was lost. Between running members, the wait is limited to 45 s.
   case lostEarlierMessage = "delay: waited for a lost message"
-  /// The network loses datagrams at random. Congestion control needs about 20 round trips to tell such loss from a policer.
-  case lossyLongPath = "delay: random loss on a long path"
   /// In `--order`, a message may take 45 s longer than its traffic needs.
   case delayOnHostileNetwork = "delay: hostile network"
 

@@ -95,8 +95,7 @@ struct DelayVerdict {
         return .lostEarlierMessage
       }
     }
-    if limits.hostileUntil != nil, idle <= Self.silenceLimit { return .delayOnHostileNetwork }
-    return idle <= limits.stallLimit + limits.lossTestTime ? .lossyLongPath : nil
+    return limits.hostileUntil != nil && idle <= Self.silenceLimit ? .delayOnHostileNetwork : nil
   }
 
   /// Returns when a life had finished with all messages that an ordered message may wait for.

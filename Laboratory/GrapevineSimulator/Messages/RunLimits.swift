@@ -19,9 +19,6 @@ struct RunLimits {
   var copies: Int = 1
   /// The longest round trip of the access links, in seconds.
   var roundTrip: Double = 0
-  /// The seconds that congestion control may take to recognize random loss; 0 without such loss. It counts 64 datagrams with the
-  /// first window of ten, and 64 more with half of that window.
-  var lossTestTime: Double = 0
   /// By member, the messages a second that a slow reader takes.
   var readRates: [Int: Int] = [:]
   /// Whether every member stops waiting for slow members.
@@ -86,7 +83,6 @@ extension RunLimits {
     }
     (configuration, roundTrip) = (plan.configuration, plan.access.longestRoundTrip)
     let wholeTrip: Double = roundTrip + 2 * Double(plan.network.delayHigh.asNanoseconds) / 1e9
-    lossTestTime = plan.network.loss > 0 ? 20 * wholeTrip : 0
     // One sender may fill a third of a log.
     let window: Int = min(plan.network.receiveBufferBytes, configuration.logBytes / 3)
     windowRate = share * Double(window) / wholeTrip

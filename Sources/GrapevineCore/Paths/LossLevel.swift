@@ -3,6 +3,8 @@
 // A policer drops what exceeds its rate, and a short queue overflows, before the round trip shows anything. A radio link
 // loses its share at any rate. So when the share of losses jumps, the sender halves its rate for one period. If the share
 // then stays, it belongs to the path.
+//
+// A test costs several round trips, and a few datagrams can mislead it. So a jump must exceed chance by three standard deviations.
 
 /// The share of datagrams that are lost, in periods of a round trip or more.
 struct LossLevel: BitwiseCopyable {
@@ -11,6 +13,8 @@ struct LossLevel: BitwiseCopyable {
   private var recent: Float = 0
   /// The share that is being tested; 0 when none is.
   private var tested: Float = 0
+  /// Whether the last test found that the sender had caused the losses.
+  private var isPoliced: Bool = false
   /// The datagrams of this period, and when it may end.
   private var count: UInt32 = 0
   private var lost: UInt32 = 0
@@ -27,7 +31,7 @@ struct LossLevel: BitwiseCopyable {
     case caused(Float)
   }
 
-  /// The least datagrams of a period. Chosen here: enough to tell a share of 5 % from none.
+  /// The least datagrams of a period. Chosen here: enough to tell a share of 20 % from chance.
   private static var leastCount: UInt32 { 64 }
   /// The share that is tolerated besides chance. Chosen here: twice the 2 % of BBR (draft-ietf-ccwg-bbr-02 §2.7), since periods
   /// are short.
@@ -50,21 +54,28 @@ struct LossLevel: BitwiseCopyable {
     lost &+= UInt32(truncatingIfNeeded: outcome.lost)
     guard count >= Self.leastCount, now >= periodEnd else { return .none }
     let (share, before, samples) = (min(1, Float(lost) / Float(count)), tested, Float(count))
-    begin(after: roundTrip, now: now)
     if before > 0 {
-      guard isSlow, share >= ambient + (before - ambient) / 2 else { return .caused(before - ambient) }
+      begin(after: roundTrip, now: now)
+      // Losses are reported later than arrivals, so a short test counts too few of them. Chosen here: a third of the jump suffices.
+      isPoliced = !isSlow || share < ambient + (before - ambient) / 3
+      guard !isPoliced else { return .caused(before - ambient) }
       ambient = min(share, before)
       recent = ambient
       return .ambient
     }
     recent += (share - recent) / 8
     if recent < ambient / 2 { ambient = recent }
-    // Chance explains three standard deviations.
-    let usual = min(ambient, ceiling)
-    let excess = share - usual - Self.tolerance
-    guard excess > 0, excess * excess * samples > 9 * usual * (1 - usual) else { return .none }
+    let usual: Float = min(ambient, ceiling)
+    let excess: Float = share - usual - Self.tolerance
+    // Behind a known policer, only the usual share is random. Elsewhere, all of the measured share may be.
+    let random: Float = isPoliced ? usual : share
+    // While chance explains the excess, the period goes on and collects more datagrams.
+    if excess > 0, excess * excess * samples <= 9 * random * (1 - random) { return .none }
+    begin(after: roundTrip, now: now)
+    guard excess > 0 else { return .none }
     guard ambient < ceiling else { return .caused(share - usual) }
-    tested = share
+    // The sender counts nothing for one and a half round trips, until the lower rate has taken effect. The test needs one more.
+    (tested, periodEnd) = (share, now + roundTrip * 5 / 2)
     return .suspicious(share - usual)
   }
 

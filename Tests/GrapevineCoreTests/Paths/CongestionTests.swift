@@ -95,6 +95,15 @@ struct CongestionTests {
     #expect(sender.datagrams == 4 && sender.path.roundTrip.least == 40_000_000)
   }
 
+  @Test func `a random loss of 5 % rarely delays the start of a transfer`() {
+    let slow = (0..<200).count { seed in
+      var (sender, generator) = (Sender(), Generator(seed: UInt64(seed)))
+      for _ in 0..<6 { sender.round { sent in (0..<sent).count { _ in generator.below(100) < 5 } } }
+      return sender.datagrams < 640
+    }
+    #expect(slow <= 4)
+  }
+
   @Test func `where a third is lost at any rate, the window stays modest`() {
     var (sender, generator, sum) = (Sender(), Generator(seed: 1), 0)
     for _ in 0..<400 {
