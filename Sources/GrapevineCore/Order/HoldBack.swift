@@ -16,6 +16,11 @@ struct OrderScan: BitwiseCopyable {
   var followsRuns: Bool = false
   /// Whether some dependencies were lost, or discarded before this node joined, and will never arrive.
   var namesMissing = false
+  /// The dependencies that the message does not wait for unless a neighbour has them, and whether it has skipped one of these.
+  var optional: OptionalDependencies = .none
+  var hasSkipped: Bool = false
+
+  enum OptionalDependencies: UInt8, BitwiseCopyable { case none, beforeJoin, all }
 
   init() {}
 

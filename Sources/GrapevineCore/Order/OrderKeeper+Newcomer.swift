@@ -73,8 +73,7 @@ extension OrderKeeper {
       if isEnding { history.isCutShort = isBehind(streams, incomplete: incomplete) }
       endCatchUp(streams, counters: &counters, into: &effects)
     }
-    guard isEnding, retryAt == .never else { return }
-    if goOnWithoutUnknown(streams, counters: &counters, into: &effects) { history.endNewcomer() }
+    if isEnding { endNewcomerPeriod(streams, counters: &counters, into: &effects) }
   }
 
   /// Releases the messages that depend on history.
@@ -87,54 +86,36 @@ extension OrderKeeper {
     releaseReady(streams, counters: &counters, into: &effects)
   }
 
-  /// Releases history that waits for messages that no neighbour is known to have, and messages that wait for such history.
+  /// Lets the held messages skip history that no neighbour is known to have. A message that is history itself may skip any such
+  /// dependency. Other messages still wait for dependencies that were sent after this node joined.
   ///
-  /// Other members wait longer for these, since the other side of a partition may have them. Their wait began
-  /// before this node joined. A node that follows recovery waits with them for a known message.
-  ///
-  /// - Returns: Whether all were released; otherwise the next step releases the rest.
-  private mutating func goOnWithoutUnknown(
+  /// Other members wait longer for missing history, since the other side of a partition may have it. Their wait began before
+  /// this node joined.
+  private mutating func endNewcomerPeriod(
     _ streams: borrowing StreamTable, counters: inout Counters, into effects: inout Effects
-  ) -> Bool {
-    var next = held.oldest
+  ) {
+    history.endNewcomer()
+    var next: Int? = held.oldest
     while let place = next {
-      let waiting = held[place]
+      let waiting: HeldMessage = held[place]
       next = held.newer(than: place)
-      let awaited = (waiting.awaitedOrigin, waiting.awaitedSequence)
-      guard awaited.0 != 0, involvesHistory(waiting, streams), !isComing(awaited, streams) else { continue }
-      if patience.followsRecovery, Self.isKnown(awaited, streams) { continue }
-      guard !dependsOnNewMessage(place, streams) else { continue }
-      history.hasPassedHole = true
-      guard goOn(place, streams, counters: &counters, into: &effects), held.ready == nil,
-        looks &- looksBefore < Self.stepLimit
-      else { return false }
-      // Others may have been released, or may wait for another dependency.
-      next = held.oldest
+      var scan: OrderScan = waiting.scan
+      scan.optional = waiting.arrival.traits.contains(.history) ? .all : .beforeJoin
+      held.note(scan, place)
+      if waiting.awaitedOrigin != 0, skips(waiting.awaited, &scan, streams) { held.wake(waiting.awaited) }
     }
-    return true
+    releaseReady(streams, counters: &counters, into: &effects)
   }
 
-  /// Whether a held message is no history, and also lacks a dependency that is no history. A release would pass all dependencies.
-  private mutating func dependsOnNewMessage(_ place: Int, _ streams: borrowing StreamTable) -> Bool {
-    let waiting: HeldMessage = held[place]
-    guard !waiting.arrival.traits.contains(.history),
-      let message = try? OrderedMessage(held.payload(place), sequence: waiting.sequence)
+  /// Returns whether a scan skips a missing dependency, and records that in the scan. A node that follows recovery waits with the
+  /// other members for a known message.
+  mutating func skips(_ name: MessageName, _ scan: inout OrderScan, _ streams: borrowing StreamTable) -> Bool
+  {
+    guard scan.optional == .all || scan.optional == .beforeJoin && isBeforeStart(name, streams),
+      !isComing(name, streams), !(patience.followsRecovery && Self.isKnown(name, streams))
     else { return false }
-    var missing: MessageName? = predecessor(message.predecessor, of: waiting.name, streams)
-    message.forEachDependency { origin, sequence in
-      if missing.map({ isBeforeStart($0, streams) }) ?? true {
-        missing = pending((origin, sequence), streams)
-      }
-      return true
-    }
-    return missing.map { !isBeforeStart($0, streams) } ?? false
-  }
-
-  /// Whether a held message, or the one that it waits for, was sent before this node joined. Any other message is delivered or
-  /// reported, and may only be missing from the last digests.
-  private func involvesHistory(_ waiting: HeldMessage, _ streams: borrowing StreamTable) -> Bool {
-    let start: UInt64? = streams.place(of: waiting.awaitedOrigin, .reliable).map { streams[$0].settled.start }
-    return waiting.arrival.traits.contains(.history) || waiting.awaitedSequence <= start ?? 0
+    (scan.hasSkipped, history.hasPassedHole) = (true, true)
+    return true
   }
 
   /// Whether an undelivered message is held here, or is known to be at a neighbour.

@@ -74,9 +74,10 @@ extension OrderKeeper {
       if retryAt == .never { retryAt = Instant() }
       return false
     }
-    if waiting.isForced || scan.namesMissing {
+    let isEarly: Bool = waiting.isForced || scan.hasSkipped
+    if isEarly || scan.namesMissing {
       reportGaps(
-        of: message, waiting.source, isForced: waiting.isForced, streams, counters: &counters, into: &effects)
+        of: message, waiting.source, isForced: isEarly, streams, counters: &counters, into: &effects)
     }
     if waiting.isLarge {
       deliverLarge(message, waiting, streams, counters: &counters, into: &effects)
@@ -110,16 +111,7 @@ extension OrderKeeper {
     guard let victim: Int = isLong ? oldestLong : held.victim(for: origin, length: length),
       !limits.defers(content, isLong: isLong, heldAt: held[victim].heldAt, now: now)
     else { return false }
-    return goOn(victim, streams, counters: &counters, into: &effects)
-  }
-
-  /// Releases a held message although dependencies are missing.
-  ///
-  /// - Returns: Whether there was room for all ready messages.
-  mutating func goOn(
-    _ place: Int, _ streams: borrowing StreamTable, counters: inout Counters, into effects: inout Effects
-  ) -> Bool {
-    held.force(place)
+    held.force(victim)
     releaseReady(streams, counters: &counters, into: &effects)
     return retryAt == .never
   }

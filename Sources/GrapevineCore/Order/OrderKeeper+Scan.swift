@@ -8,7 +8,9 @@ extension OrderKeeper {
     _ streams: borrowing StreamTable
   ) -> MessageName? {
     if !scan.isPastPredecessor {
-      if let before = predecessor(scan.predecessor, of: name, streams) { return before }
+      if let before = predecessor(scan.predecessor, of: name, streams), !skips(before, &scan, streams) {
+        return before
+      }
       if scan.isCausal, forgottenPredecessor(scan.predecessor, of: name, streams) != nil {
         if history.isCatchingUp { return historyName }
         scan.namesMissing = true
@@ -25,11 +27,13 @@ extension OrderKeeper {
     // They were validated when the message was received.
     while cursor.remaining > 0, let dependency = try? OrderedMessage.readDependency(from: &cursor) {
       guard !scan.followsRuns else {
-        if let awaited = pending(through: dependency, streams) { return awaited }
+        if let awaited = pending(through: dependency, streams), !skips(awaited, &scan, streams) {
+          return awaited
+        }
         scan.position = UInt32(truncatingIfNeeded: start + cursor.offset)
         continue
       }
-      if let awaited = pending(dependency, streams) { return awaited }
+      if let awaited = pending(dependency, streams), !skips(awaited, &scan, streams) { return awaited }
       if isHistory(dependency, streams) {
         if history.isCatchingUp { return historyName }
         scan.namesMissing = true

@@ -146,7 +146,7 @@ struct NewcomerOrderTests {
     world.run(3_000)
     #expect(!late.texts.contains("answer"))
     withheld["fact"] = nil
-    #expect(world.run(40_000) { late.texts.suffix(2) == ["fact", "answer"] })
+    #expect(world.run(3_000) { late.texts.suffix(2) == ["fact", "answer"] })
   }
 
   @Test("the record of abandoned messages is exact, except between two holes")
