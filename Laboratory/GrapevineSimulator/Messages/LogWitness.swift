@@ -32,6 +32,8 @@ struct LogWitness {
   private var history: [Int: [Int: OracleException?]] = [:]
   /// By member, when its request for a copy of that history has reached a neighbour, at the latest.
   private var copiedAt: [Int: Instant] = [:]
+  /// By member, the lives of the neighbours that it could request the copy from.
+  private var suppliers: [Int: [Int]] = [:]
   /// By member, the present outages that began while it was fetching that history.
   private var interruptions: [Int: Int] = [:]
 
@@ -58,6 +60,7 @@ struct LogWitness {
       if neighbours.contains(where: { keeps(message, at: $0) }) { found[message] = .some(nil) }
     }
     history[member] = found
+    suppliers[member] = neighbours.compactMap(ledger.life)
     copiedAt[member] = simulation.now.moved(by: 0.25 + 2 * limits.roundTrip)
   }
 
@@ -66,12 +69,22 @@ struct LogWitness {
     return shape.length + (shape.topic == 0 ? Self.entryBytes.plain : Self.entryBytes.topic)
   }
 
-  /// Whether a newcomer holds a whole history from before its copy. That history ends where its supplier's log had 4 MiB, and a log
-  /// has the order of arrival, not that of sending.
-  private func hasFullHistory(_ member: Int) -> Bool {
-    let end: Int = ledger.history.messages.boundary { $0.sentAt > copiedAt[member] ?? Instant() }
-    let bytes: Int = (0..<end).reduce(0) { $0 + (keeps($1, at: member) ? logBytes(of: $1) : 0) }
-    return bytes + plan.configuration.loggedLimit > plan.configuration.logBytes
+  /// Whether a newcomer holds a whole history that a neighbour may have received after a message.
+  ///
+  /// A history is the newest 4 MiB of its supplier's log, and a log has the order of arrival, not that of sending.
+  private func hasFullHistory(_ member: Int, after message: Int) -> Bool {
+    let facts: MessageHistory = ledger.history
+    let end: Int = facts.messages.boundary { $0.sentAt > copiedAt[member] ?? Instant() }
+    let held: [Int] = (0..<end).filter { keeps($0, at: member) }
+    return suppliers[member, default: []].contains { supplier in
+      let later: [Int] = held.filter {
+        let isOwn: Bool = facts.runs[facts.messages[$0].run].life == supplier
+        let arrival: Instant = isOwn ? facts.messages[$0].sentAt : facts.lives[supplier][$0].settledAt
+        return arrival >= facts.messages[message].sentAt
+      }
+      let bytes: Int = later.reduce(0) { $0 + logBytes(of: $1) }
+      return bytes + plan.configuration.loggedLimit > plan.configuration.logBytes
+    }
   }
 
   /// Returns the newcomers that are fetching history.
@@ -128,7 +141,7 @@ struct LogWitness {
       let fits: Bool = use.bytes + length <= plan.members[neighbour].keptBytes ?? .max
       (fault, exception) = ("had lost it in an orderly restart", fits ? nil : .beyondLimitAtRestart)
     } else if let reason = history[neighbour]?[message] {
-      if hasFullHistory(neighbour) { return GapFinding(exceptions: [.nearRetentionLimit]) }
+      if hasFullHistory(neighbour, after: message) { return GapFinding(exceptions: [.nearRetentionLimit]) }
       // A crash may end the fetching.
       let isInterrupted: Bool =
         ledger.history.messages[message].hasLostHolder || interruptions[neighbour, default: 0] > 0
@@ -138,8 +151,10 @@ struct LogWitness {
     } else {
       return GapFinding()
     }
-    // The oldest messages are dropped whole, also for one that is then refused, or for large messages that nobody fetched then.
-    guard hasRoom(for: message, at: neighbour, margin: MessagePlan.longest + use.servedBytes) else {
+    // `KeptUse.bytes` omits the large messages that neighbours are fetching now, but the retention limit includes them.
+    let fetched: Int = max(0, use.payloadBytes + largeBytes(after: message, at: neighbour) - use.bytes)
+    // The oldest messages are dropped whole, also for one that is then refused.
+    guard hasRoom(for: message, at: neighbour, margin: MessagePlan.longest + fetched) else {
       return GapFinding(exceptions: [.nearRetentionLimit])
     }
     return exception.map { GapFinding(exceptions: [$0]) }
@@ -148,6 +163,14 @@ struct LogWitness {
 
   private func keeps(_ message: Int, at member: Int) -> Bool {
     simulation.keeps(ledger.history.messages[message], at: member)
+  }
+
+  /// Returns the bytes of the large messages that a member retains and that were sent after a message.
+  private func largeBytes(after message: Int, at member: Int) -> Int {
+    (message + 1..<ledger.history.messages.count).reduce(0) { bytes, later in
+      let length: Int = ledger.history.messages[later].shape.length
+      return bytes + (length > plan.configuration.loggedLimit && keeps(later, at: member) ? length : 0)
+    }
   }
 
   /// Whether a member could keep a message beside all that it has.

@@ -40,7 +40,8 @@ extension Transfers {
     list.removeAll()
     guard used > 0 else { return }
     for case let transfer? in places where transfer.store != nil && Self.isOnlyKept(transfer) {
-      list.add(bytes: TransferStore.bytes(transfer.head), sentAt: transfer.sentAt)
+      let name: MessageName = (transfer.head.origin, transfer.announcement?.sequence ?? .max)
+      list.add(name, bytes: TransferStore.bytes(transfer.head), sentAt: transfer.sentAt)
     }
   }
 

@@ -35,6 +35,15 @@ struct MessageStoreTests {
     #expect(supplied(by: parts) == Array(37...100))
   }
 
+  @Test(arguments: [(1, 2), (20, 21)] as [(UInt64, UInt8)])
+  func `a large message displaces only the earlier messages of its burst`(large: UInt64, first: UInt8) {
+    let parts = Parts(keptBytes: 1 << 20)
+    let sentAt = CoarseTime(parts.now)
+    parts.store.shareBudget { $0.add((Parts.origin, large), bytes: 1 << 20, sentAt: sentAt) }
+    parts.log(100)
+    #expect(supplied(by: parts) == Array(first...100))
+  }
+
   @Test func `a release stops at another stream, and a new neighbour needs all entries again`() {
     let parts = Parts()
     for place in [2, 0, 2] { parts.log(3, of: place) }

@@ -32,7 +32,7 @@ struct KeptContents {
 
 /// The complete messages that the table of transfers still has. They share the budget, and only that table can drop them.
 struct LingeringContents {
-  private var all: [(sentAt: CoarseTime, bytes: Int)] = []
+  private var all: [(name: MessageName, sentAt: CoarseTime, bytes: Int)] = []
   private(set) var bytes: Int = 0
 
   mutating func removeAll() {
@@ -41,13 +41,18 @@ struct LingeringContents {
     bytes = 0
   }
 
-  mutating func add(bytes count: Int, sentAt: CoarseTime) {
-    all.append((sentAt, count))
+  mutating func add(_ name: MessageName, bytes count: Int, sentAt: CoarseTime) {
+    all.append((name, sentAt, count))
     bytes += count
   }
 
-  /// Returns the bytes of the messages that were sent at a time or later; 0 without a time.
-  func bytes(since time: CoarseTime?) -> Int {
-    time.map { time in all.reduce(0) { $1.sentAt.isBefore(time) ? $0 : $0 + $1.bytes } } ?? 0
+  /// Returns the bytes of the messages that were not sent before another message. The messages of a burst share their time, so
+  /// the numbers decide among those of one sender.
+  func bytes(since name: MessageName, sentAt: CoarseTime) -> Int {
+    all.reduce(0) { sum, other in
+      let isEarlier: Bool =
+        other.name.origin == name.origin ? other.name.sequence < name.sequence : other.sentAt.isBefore(sentAt)
+      return isEarlier ? sum : sum + other.bytes
+    }
   }
 }

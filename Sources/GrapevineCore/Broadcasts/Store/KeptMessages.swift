@@ -86,7 +86,10 @@ struct KeptMessages {
 
   /// The bytes of the lingering messages that the oldest message here must yield to. Older ones displace nothing.
   private var laterLingering: Int {
-    max(lingering.bytes(since: archive.oldest?.sentAt), lingering.bytes(since: contents.all.first?.sentAt))
+    max(
+      archive.oldest.map { lingering.bytes(since: ($0.origin, $0.sequence), sentAt: $0.sentAt) } ?? 0,
+      contents.all.first.map { lingering.bytes(since: ($0.head.origin, $0.sequence), sentAt: $0.sentAt) } ?? 0
+    )
   }
 
   /// Returns what must be dropped next.

@@ -2,8 +2,6 @@
 
 /// The messages that a node holds for repair.
 package struct KeptUse: Sendable, Equatable {
-  /// The bytes of complete large messages that neighbours are fetching. They count towards the budget only while none does.
-  package var servedBytes: Int = 0
   /// Their bytes, with those of their entries.
   package var bytes: Int = 0
   /// The entries of the log and the archive, and the large messages.
@@ -42,10 +40,6 @@ extension Node {
   package var keptUse: KeptUse {
     var use: KeptUse = broadcasts.store.use
     use.bytes += transfers.onlyKeptBytes
-    for case let transfer? in transfers.places where transfer.phase == .complete && !transfer.fetchers.isEmpty
-    {
-      use.servedBytes += Int(transfer.head.length)
-    }
     use.largeMessages += transfers.occupied.count
     return use
   }
