@@ -97,6 +97,26 @@ struct BudgetTests {
     #expect(isCurrent && members[1...].contains { $0.node.broadcasts.recovery[2].waits.isUnqueued(after: 0) })
   }
 
+  @Test(arguments: [1_000, 1_024, 3_000])
+  func `members whose logs are full of messages for each other exchange them after a partition`(length: Int)
+    throws
+  {
+    let members = try world.cluster(4, configuration: World.small)
+    let side = members[..<2].map(\.endpoint)
+    world.isLost = { side.contains($0.source) != side.contains($0.destination) }
+    world.run(10_000)
+    // Each side fills its logs exactly.
+    let count = World.small.logBytes / length
+    for sender in [0, 2] { try world.send(count, of: [length], from: members[sender], every: 20) }
+    world.isLost = { _ in false }
+    members[0].node.meet(members[2].endpoint, now: world.now)
+    world.settle(members[0])
+    let pairs = [(members[1], members[2]), (members[3], members[0])]
+    #expect(world.run(5_000) { pairs.allSatisfy { $0.settled(of: $1) == count } })
+    // A log makes room by evicting its oldest message.
+    #expect(pairs.allSatisfy { member, _ in member.deliveries.count >= 2 * count - 1 })
+  }
+
   @Test(arguments: [false, true])
   func `large messages that all members have displace no later ones`(isMemory: Bool) throws {
     var configuration = World.small.keeping(isMemory ? 64 << 20 : 6 << 20)

@@ -23,6 +23,7 @@ extension Broadcasts {
     while !store.hasRoom(for: length, of: place, part) {
       guard
         makeSomeRoom(for: length, links, now: now) || rotate(until: (length, place, part), links, now: now)
+          || part.reserve == 0 && window.releaseForDeadlock(&store, streams, pushes, links, now: now)
       else { return false }
     }
     window.didFindRoom(for: length, of: place, &store, streams, pushes)

@@ -142,6 +142,11 @@ extension NeighbourWaits {
     return !stalled.contains(slot)
   }
 
+  /// Returns how long a neighbour has held up a sender without any progress.
+  func blockedTime(by slot: Int, now: Instant) -> Nanoseconds {
+    records[slot].blockingSince == Instant() ? 0 : now.since(records[slot].blockingSince)
+  }
+
   /// Restarts the time without progress: something has arrived there, or this node holds the messages back.
   @inline(__always)
   mutating func restartStall(_ slot: Int) { records[slot].blockingSince = Instant() }
@@ -274,8 +279,7 @@ extension NeighbourWaits {
 
   /// Whether a neighbour holds up a sender without any progress. It may have no round: idle streams begin none.
   private func isStuck(_ slot: Int, now: Instant) -> Bool {
-    let since: Instant = records[slot].blockingSince
-    return blocking.contains(slot) && since != Instant() && now >= since + 2 * Self.period
+    blocking.contains(slot) && blockedTime(by: slot, now: now) >= 2 * Self.period
   }
 
   /// Counts a wait against a neighbour, and returns whether the neighbour is slow.

@@ -502,6 +502,24 @@ extension SendWindow {
     return true
   }
 
+  /// Releases the oldest message of a full log if only neighbours lack it that connected later, and one of them makes no progress.
+  ///
+  /// After a partition, two logs may be full of messages that the other member lacks, so that neither member can accept any.
+  func releaseForDeadlock(
+    _ store: inout MessageStore, _ streams: borrowing StreamTable, _ pushes: borrowing PushQueues,
+    _ links: borrowing Links, now: Instant
+  ) -> Bool {
+    // Chosen here: the longest delay of a digest, and the time of a request and its repetition.
+    let isStuck: Bool = waits.awaited.contains {
+      waits.blockedTime(by: $0, now: now) >= DigestPace.longest + 2 * links[$0].path.answerTime
+    }
+    guard isStuck, store.log.needed < store.log.head,
+      isHeldByThoseThere(store.log.needed, store, streams, pushes, links)
+    else { return false }
+    store.releaseFirst()
+    return true
+  }
+
   /// Whether every neighbour that was connected when a message arrived has it.
   private func isHeldByThoseThere(
     _ index: UInt64, _ store: borrowing MessageStore, _ streams: borrowing StreamTable,
