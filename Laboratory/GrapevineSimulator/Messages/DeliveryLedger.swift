@@ -122,6 +122,13 @@ extension DeliveryLedger {
     latest[member].map { history.lives[history.runs[$0].life].joinedAt } ?? .never
   }
 
+  /// Whether a message was sent in another cluster than that of a member, before the two clusters became one.
+  func isBeforeMeeting(_ message: Int, at member: Int) -> Bool {
+    let sent: SentMessage = history.messages[message]
+    let cluster: Int = history.lives[history.runs[sent.run].life].cluster
+    return sent.sentAt < history.metAt && life(of: member).map { history.lives[$0].cluster } != cluster
+  }
+
   func note(_ outage: Outage) { history.outages.append(outage) }
 
   func didMeet(at time: Instant) { history.metAt = time }

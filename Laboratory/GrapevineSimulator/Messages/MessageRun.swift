@@ -231,6 +231,7 @@ extension MessageRun {
     // A message that arrives before the start of its stream is known has no mark.
     let isHistory: Bool =
       record.traits.contains(.history) || ledger.history.messages[message].sentAt < ledger.joinedAt(member)
+      || ledger.isBeforeMeeting(message, at: member)
     let past: OrderWitness.Past? = isHistory ? OrderWitness.Past(simulation.counters(of: member)) : nil
     let isNew = ledger.didDeliver(
       message, to: member, isIntact: isIntact, traits: record.traits, past: past,

@@ -188,6 +188,11 @@ extension Timetable {
     }
     let crashes: [MemberRun] = history.runs.filter { $0.ending == .killed || $0.ending == .warned }
     var failures: [Instant] = history.outages.map(\.time.lowerBound) + crashes.map(\.end) + [history.metAt]
+    // A member that was paused during a failure begins to detect that failure when it resumes.
+    for pause in history.outages where pause.member != nil {
+      let isMissed: Bool = failures.contains { $0 > pause.time.lowerBound && $0 < pause.time.upperBound }
+      if isMissed { failures.append(pause.time.upperBound) }
+    }
     failures += history.runs.map(\.leftBehindAt.earlierByLeaving)
     for time in failures where time != .never {
       // With a link to the sender and light traffic, a member does not depend on the failed member.
