@@ -118,6 +118,20 @@ extension OrderKeeper {
     return true
   }
 
+  /// Returns what a scan waits for, if it needs a sender's messages from a missing message up to a number. Behind skipped history,
+  /// that is the first missing message that was sent after this node joined.
+  mutating func required(
+    _ first: MessageName, through last: UInt64, _ scan: inout OrderScan, _ streams: borrowing StreamTable
+  ) -> MessageName? {
+    guard skips(first, &scan, streams) else { return first }
+    guard scan.optional == .beforeJoin, let place = streams.place(of: first.origin, .reliable) else {
+      return nil
+    }
+    let missing: SequenceRange? = streams.windows.nextRange(
+      held: false, after: streams[place].settled.start, through: last, in: streams[place], at: place)
+    return missing.map { (first.origin, $0.first) }
+  }
+
   /// Whether an undelivered message is held here, or is known to be at a neighbour.
   mutating func isComing(_ name: MessageName, _ streams: borrowing StreamTable) -> Bool {
     looks &+= 1

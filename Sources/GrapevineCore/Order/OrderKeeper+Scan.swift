@@ -8,8 +8,10 @@ extension OrderKeeper {
     _ streams: borrowing StreamTable
   ) -> MessageName? {
     if !scan.isPastPredecessor {
-      if let before = predecessor(scan.predecessor, of: name, streams), !skips(before, &scan, streams) {
-        return before
+      if let before = predecessor(scan.predecessor, of: name, streams) {
+        let isForAll: Bool = scan.predecessor == OrderedMessage.Predecessor.everything
+        let last: UInt64 = isForAll ? name.sequence &- 1 : before.sequence
+        if let awaited = required(before, through: last, &scan, streams) { return awaited }
       }
       if scan.isCausal, forgottenPredecessor(scan.predecessor, of: name, streams) != nil {
         if history.isCatchingUp { return historyName }
@@ -27,7 +29,9 @@ extension OrderKeeper {
     // They were validated when the message was received.
     while cursor.remaining > 0, let dependency = try? OrderedMessage.readDependency(from: &cursor) {
       guard !scan.followsRuns else {
-        if let awaited = pending(through: dependency, streams), !skips(awaited, &scan, streams) {
+        if let first = pending(through: dependency, streams),
+          let awaited = required(first, through: dependency.sequence, &scan, streams)
+        {
           return awaited
         }
         scan.position = UInt32(truncatingIfNeeded: start + cursor.offset)
