@@ -41,7 +41,7 @@ extension Transfers {
     guard used > 0 else { return }
     for case let transfer? in places where transfer.store != nil && Self.isOnlyKept(transfer) {
       let name: MessageName = (transfer.head.origin, transfer.announcement?.sequence ?? .max)
-      list.add(name, bytes: TransferStore.bytes(transfer.head), sentAt: transfer.sentAt)
+      list.add(SendingOrder(name: name, sentAt: transfer.sentAt), bytes: TransferStore.bytes(transfer.head))
     }
   }
 

@@ -38,8 +38,8 @@ struct MessageStoreTests {
   @Test(arguments: [(1, 2), (20, 21)] as [(UInt64, UInt8)])
   func `a large message displaces only the earlier messages of its burst`(large: UInt64, first: UInt8) {
     let parts = Parts(keptBytes: 1 << 20)
-    let sentAt = CoarseTime(parts.now)
-    parts.store.shareBudget { $0.add((Parts.origin, large), bytes: 1 << 20, sentAt: sentAt) }
+    let order = SendingOrder(name: (Parts.origin, large), sentAt: CoarseTime(parts.now))
+    parts.store.shareBudget { $0.add(order, bytes: 1 << 20) }
     parts.log(100)
     #expect(supplied(by: parts) == Array(first...100))
   }

@@ -1,5 +1,15 @@
 // The bytes of large messages whose transfers have ended. Their announcements are in the log or the archive.
 
+/// When a message was sent, relative to others. The messages of a burst share their time, so the numbers decide within one sender.
+struct SendingOrder {
+  let name: MessageName
+  let sentAt: CoarseTime
+
+  func isBefore(_ other: SendingOrder) -> Bool {
+    name.origin == other.name.origin ? name.sequence < other.name.sequence : sentAt.isBefore(other.sentAt)
+  }
+}
+
 /// A complete large message.
 struct KeptContent {
   let head: TransferHead
@@ -9,6 +19,7 @@ struct KeptContent {
   let content: LargeContent
 
   var id: MessageID { MessageID(origin: MemberID(head.origin), sequence: sequence) }
+  var order: SendingOrder { SendingOrder(name: (head.origin, sequence), sentAt: sentAt) }
 }
 
 /// Large messages, the oldest first.
@@ -32,7 +43,7 @@ struct KeptContents {
 
 /// The complete messages that the table of transfers still has. They share the budget, and only that table can drop them.
 struct LingeringContents {
-  private var all: [(name: MessageName, sentAt: CoarseTime, bytes: Int)] = []
+  private var all: [(order: SendingOrder, bytes: Int)] = []
   private(set) var bytes: Int = 0
 
   mutating func removeAll() {
@@ -41,18 +52,13 @@ struct LingeringContents {
     bytes = 0
   }
 
-  mutating func add(_ name: MessageName, bytes count: Int, sentAt: CoarseTime) {
-    all.append((name, sentAt, count))
+  mutating func add(_ order: SendingOrder, bytes count: Int) {
+    all.append((order, count))
     bytes += count
   }
 
-  /// Returns the bytes of the messages that were not sent before another message. The messages of a burst share their time, so
-  /// the numbers decide among those of one sender.
-  func bytes(since name: MessageName, sentAt: CoarseTime) -> Int {
-    all.reduce(0) { sum, other in
-      let isEarlier: Bool =
-        other.name.origin == name.origin ? other.name.sequence < name.sequence : other.sentAt.isBefore(sentAt)
-      return isEarlier ? sum : sum + other.bytes
-    }
+  /// Returns the bytes of the messages that were not sent before another message; 0 without that message.
+  func bytes(since message: SendingOrder?) -> Int {
+    message.map { message in all.reduce(0) { $1.order.isBefore(message) ? $0 : $0 + $1.bytes } } ?? 0
   }
 }

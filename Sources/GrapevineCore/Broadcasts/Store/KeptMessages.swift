@@ -86,10 +86,11 @@ struct KeptMessages {
 
   /// The bytes of the lingering messages that the oldest message here must yield to. Older ones displace nothing.
   private var laterLingering: Int {
-    max(
-      archive.oldest.map { lingering.bytes(since: ($0.origin, $0.sequence), sentAt: $0.sentAt) } ?? 0,
-      contents.all.first.map { lingering.bytes(since: ($0.head.origin, $0.sequence), sentAt: $0.sentAt) } ?? 0
-    )
+    max(lingering.bytes(since: oldestArchived), lingering.bytes(since: contents.all.first?.order))
+  }
+
+  private var oldestArchived: SendingOrder? {
+    archive.oldest.map { SendingOrder(name: ($0.origin, $0.sequence), sentAt: $0.sentAt) }
   }
 
   /// Returns what must be dropped next.
@@ -101,11 +102,11 @@ struct KeptMessages {
       bytes &+ unhandled.bytes &+ 2 &* MessageArchive.segmentBytes &+ reserved.bytes > room
     let isOver: Bool = bytes &+ log.usedBytes > budget ?? 0
     guard mustYield || isOver || time != nil else { return nil }
-    var (message, content): (CoarseTime?, CoarseTime?) = (archive.oldest?.sentAt, contents.all.first?.sentAt)
-    if !mustYield, let sentAt = message {
+    var (message, content): (SendingOrder?, SendingOrder?) = (oldestArchived, contents.all.first?.order)
+    if !mustYield, let sentAt = message?.sentAt {
       if fits(log) || !isOver && !isExpired(sentAt, at: time ?? sentAt) { message = nil }
     }
-    if !mustYield, !isOver || budget == nil, let sentAt = content {
+    if !mustYield, !isOver || budget == nil, let sentAt = content?.sentAt {
       let lifetime: Nanoseconds = budget == nil ? linger : max(linger, Self.lifetime)
       if !sentAt.isBefore(time ?? sentAt, by: lifetime) { content = nil }
     }
