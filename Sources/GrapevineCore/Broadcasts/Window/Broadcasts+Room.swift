@@ -21,10 +21,13 @@ extension Broadcasts {
     window.forgetRoom()
     let part = part(sequence, length: length, of: place, isUrgent: isUrgent)
     while !store.hasRoom(for: length, of: place, part) {
-      guard
-        makeSomeRoom(for: length, links, now: now) || rotate(until: (length, place, part), links, now: now)
-          || part.reserve == 0 && window.releaseForDeadlock(&store, streams, pushes, links, now: now)
+      if makeSomeRoom(for: length, links, now: now) || rotate(until: (length, place, part), links, now: now) {
+        continue
+      }
+      guard part.reserve == 0, store.log.needed < store.log.head,
+        window.isDeadlocked(in: place, streams, links, now: now)
       else { return false }
+      store.releaseFirst()
     }
     window.didFindRoom(for: length, of: place, &store, streams, pushes)
     return true

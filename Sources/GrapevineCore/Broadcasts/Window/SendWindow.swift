@@ -502,22 +502,18 @@ extension SendWindow {
     return true
   }
 
-  /// Releases the oldest message of a full log if only neighbours lack it that connected later, and one of them makes no progress.
+  /// Whether this log and that of a neighbour wait for each other: the neighbour has a stream's next message, for which this log has no
+  /// room, and has long accepted none of the messages that fill this log.
   ///
-  /// After a partition, two logs may be full of messages that the other member lacks, so that neither member can accept any.
-  func releaseForDeadlock(
-    _ store: inout MessageStore, _ streams: borrowing StreamTable, _ pushes: borrowing PushQueues,
-    _ links: borrowing Links, now: Instant
-  ) -> Bool {
+  /// The shares of the log usually keep room for that message. After a partition, however, the other side may lack the whole log.
+  func isDeadlocked(in place: Int, _ streams: borrowing StreamTable, _ links: borrowing Links, now: Instant)
+    -> Bool
+  {
     // Chosen here: the longest delay of a digest, and the time of a request and its repetition.
-    let isStuck: Bool = waits.awaited.contains {
-      waits.blockedTime(by: $0, now: now) >= DigestPace.longest + 2 * links[$0].path.answerTime
+    waits.awaited.contains {
+      streams[place, on: $0].floor > streams[place].floor
+        && waits.blockedTime(by: $0, now: now) >= DigestPace.longest + 2 * links[$0].path.answerTime
     }
-    guard isStuck, store.log.needed < store.log.head,
-      isHeldByThoseThere(store.log.needed, store, streams, pushes, links)
-    else { return false }
-    store.releaseFirst()
-    return true
   }
 
   /// Whether every neighbour that was connected when a message arrived has it.
