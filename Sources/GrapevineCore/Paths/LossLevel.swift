@@ -5,6 +5,7 @@
 // then stays, it belongs to the path.
 //
 // A test costs several round trips, and a few datagrams can mislead it. So a jump must exceed chance by three standard deviations.
+// Once a test has found a policer, a smaller jump suffices.
 
 /// The share of datagrams that are lost, in periods of a round trip or more.
 struct LossLevel: BitwiseCopyable {
@@ -57,8 +58,8 @@ struct LossLevel: BitwiseCopyable {
     if before > 0 {
       begin(after: roundTrip, now: now)
       // Losses are reported later than arrivals, so a short test counts too few of them. Chosen here: a third of the jump suffices.
-      isPoliced = !isSlow || share < ambient + (before - ambient) / 3
-      guard !isPoliced else { return .caused(before - ambient) }
+      isPoliced = isSlow && share < ambient + (before - ambient) / 3
+      guard isSlow, !isPoliced else { return .caused(before - ambient) }
       ambient = min(share, before)
       recent = ambient
       return .ambient
