@@ -151,7 +151,7 @@ struct LogWitness {
     } else {
       return GapFinding()
     }
-    // `KeptUse.bytes` omits the large messages that neighbours are fetching now, but the retention limit includes them.
+    // A large message counts only while nobody fetches it. So later large messages may have counted, although they do not now.
     let fetched: Int = max(0, use.payloadBytes + largeBytes(after: message, at: neighbour) - use.bytes)
     // The oldest messages are dropped whole, also for one that is then refused.
     guard hasRoom(for: message, at: neighbour, margin: MessagePlan.longest + fetched) else {

@@ -188,10 +188,11 @@ extension Timetable {
     }
     let crashes: [MemberRun] = history.runs.filter { $0.ending == .killed || $0.ending == .warned }
     var failures: [Instant] = history.outages.map(\.time.lowerBound) + crashes.map(\.end) + [history.metAt]
-    // A member that was paused during a failure begins to detect that failure when it resumes.
-    for pause in history.outages where pause.member != nil {
-      let isMissed: Bool = failures.contains { $0 > pause.time.lowerBound && $0 < pause.time.upperBound }
-      if isMissed { failures.append(pause.time.upperBound) }
+    // A member that was paused during a failure begins to detect that failure when it resumes. Senders may wait for that member.
+    let lasting: [ClosedRange<Instant>] = history.outages.map(\.time) + crashes.map { $0.end...Instant.never }
+    for pause in history.outages.filter({ $0.member != nil }).map(\.time)
+    where lasting.contains(where: { $0.lowerBound > pause.lowerBound && $0.contains(pause.upperBound) }) {
+      failures.append(pause.upperBound)
     }
     failures += history.runs.map(\.leftBehindAt.earlierByLeaving)
     for time in failures where time != .never {
