@@ -116,8 +116,9 @@ struct OrderGapVerdict {
     let isSet: Bool = setting != OrderRules().holdBackMessages
     guard isSet || !isRetaining else { return false }
     let waiting: Range<Int> = (0..<history.messages.boundary { $0.sentAt > gap.time }).drop {
-      let deliveredAt: Instant = history.lives[gap.life][$0].deliveredAt
-      return $0 != missing && (deliveredAt == .never || deliveredAt < gap.time)
+      let fate: Fate = history.lives[gap.life][$0]
+      let arrival: Instant = fate.deliveredAt != .never ? fate.deliveredAt : fate.heldAt
+      return $0 != missing && (arrival == .never || arrival < gap.time)
     }
     return waiting.count > (isSet ? setting / 2 : 4 * limits.configuration.sequenceWindow)
       || waiting.reduce(0) { $0 + history.messages[$1].shape.length } > 2 * limits.configuration.logBytes
