@@ -180,8 +180,10 @@ extension MessageMembers {
       simulation.setTimeOfDay(of: member, ahead: .seconds(planned.clockErrors[run]))
     }
     if planned.hasDirectory {
-      // Some programs name their contacts at each start, and others rely on the directory.
-      let isNamed = directory.members == nil || member.isMultiple(of: 2) || planned.isBare
+      // Some programs name their contacts at each start. Others rely on the directory, which must then know a running member.
+      let known: [Endpoint] = directory.members?.members.map(\.endpoint) ?? []
+      let knowsAny: Bool = others.contains { known.contains(Simulation.endpoint(of: $0)) }
+      let isNamed: Bool = !knowsAny || member.isMultiple(of: 2) || planned.isBare
       simulation.start(member, with: directory, since: Instant(), contacts: isNamed ? others : []) {
         [unowned self] in (states[member].reader?.unread ?? []).map { ledger.history.messages[$0].id }
       }
