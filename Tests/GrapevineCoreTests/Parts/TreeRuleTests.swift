@@ -33,6 +33,20 @@ final class TreeRuleTests {
     expect(duplicate(on: 1) == SlotSet(1) && tree.eager == SlotSet(0))
   }
 
+  @Test func `while the origin spares its uplink, a request to a far neighbour names more messages`() {
+    let origin = parts.links[0].peer
+    _ = parts.streams.add(origin, .reliable, now: parts.now)
+    let place = 3
+    parts.log(1, of: place)
+    let entry = DigestEntry(origin: origin, floor: 9, available: 9, hops: GossipHeader.hopsLimit, ranges: 0)
+    _ = tree.didRead(entry, of: place, from: 0, parts.store, parts.links, now: parts.now)
+    parts.links[1].path.measure(20_000_000, now: parts.now)
+    parts.links[2].path.measure(1_000_000_000, now: parts.now)
+    let limits = [1, 2].map { tree.requestLimit(place, from: $0, parts.store, parts.streams, parts.links) }
+    // A message counts with 9 bytes.
+    #expect(limits == [7_281, 145_635])
+  }
+
   @Test func `a lazy link replaces a closed eager link`() {
     tree.linkDown(0, others: parts.links.up - SlotSet(0), parts.streams, &parts.generator, parts.links)
     expect(tree.eager == SlotSet(1) | SlotSet(2) && tree.owes(2))

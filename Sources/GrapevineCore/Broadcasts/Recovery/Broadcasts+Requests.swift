@@ -24,7 +24,7 @@ extension Broadcasts {
       let next: MessageName = (streams[place].origin, streams[place].floor &+ 1)
       let limit = min(
         room, holdRoom(next, recovery[place].refused == next.sequence),
-        tree.requestLimit(place, store, streams, links))
+        tree.requestLimit(place, from: slot, store, streams, links))
       let asksBytes = !partials.isEmpty && links[slot].slicedLimit > 0
       let end: UInt64 = repeated ?? streams[place].knownHigh
       // A message beyond the room would be deferred again, and the next request would wait for the timeout of this one.

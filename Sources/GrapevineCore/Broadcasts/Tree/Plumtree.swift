@@ -543,12 +543,16 @@ extension Plumtree {
     links.up.first { isSparing($0, place, streams, links) }
   }
 
-  /// Returns the messages of a stream that one request may name. While its origin is sparing, that is few: a request cannot be
-  /// withdrawn, and the origin may turn out to be faster. Chosen here: half a second of datagrams at 1 Mbit/s.
+  /// Returns the messages of a stream that one request to a neighbour may name. While its origin is sparing, that is few: a request
+  /// cannot be withdrawn, and the origin may turn out to be faster.
+  ///
+  /// Chosen here: half a second of datagrams at 1 Mbit/s, for each 50 ms of the round trip. A member makes one request in a round
+  /// trip, so a fixed size would limit its rate on a long path.
   func requestLimit(
-    _ place: Int, _ store: borrowing MessageStore, _ streams: borrowing StreamTable, _ links: borrowing Links
+    _ place: Int, from slot: Int, _ store: borrowing MessageStore, _ streams: borrowing StreamTable,
+    _ links: borrowing Links
   ) -> UInt64 {
-    let bytes: UInt64 = 64 << 10
+    let bytes: UInt64 = (64 << 10) * max(1, links[slot].path.roundTrip.least / 50_000_000)
     guard sparingOrigin(of: place, streams, links) != nil else { return .max }
     // The messages of other senders may be a thousand times as large.
     let last: UInt64? = store.log.find(stream: place, sequence: streams[place].floor)
