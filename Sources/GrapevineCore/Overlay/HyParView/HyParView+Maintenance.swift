@@ -122,7 +122,7 @@ extension HyParView {
     // In a small cluster, two members that are half full would displace each other for ever.
     let hasEnough = isWhole(links) && links.neighbourCount * 2 > target
     // The list supplies a few candidates a second. Asking the same full members again would leave a cut-off group alone for long.
-    let limit: Int = links.listedCount > 1 ? min(Self.lastRefusals, links.listedCount) : Self.lastRefusals
+    let limit: Int = links.isListComplete ? min(Self.lastRefusals, links.listedCount) : Self.lastRefusals
     return links.neighbourCount + 2 <= target && refusals >= limit && !hasEnough
   }
 

@@ -38,6 +38,8 @@ struct Links: ~Copyable {
   /// Living members on this node's list, itself among them, and when some are remembered here; 0 without a list.
   var listedCount = 0
   var nextCandidates = Instant()
+  /// Whether the list was complete when `listedCount` was taken. A member that is joining lists only a few members.
+  var isListComplete: Bool = false
   /// Members with another version that were reported.
   var otherVersions = KnownStrangers()
   /// Datagrams from unknown addresses that may be looked at.
