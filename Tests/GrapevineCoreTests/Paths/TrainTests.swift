@@ -51,6 +51,39 @@ struct TrainTests {
     #expect(lengths.upperBound > 1_200 || members[1].counters.fragmentsReceived == 0)
   }
 
+  @Test func `links that only acknowledge take no part of the receive buffer`() {
+    let parts = Parts()
+    var window = ReceiveWindow(datagrams: 512, links: 32)
+    _ = window.survey(parts.links.links, up: parts.links.up, host: HostFacts(), now: parts.now)
+    for (slot, bytes) in zip(parts.links.up, [1_200, 40, 40]) {
+      for _ in 0..<16 { parts.links[slot].load.add(bytes: bytes) }
+    }
+    parts.pass(milliseconds: 20)
+    _ = window.survey(parts.links.links, up: parts.links.up, host: HostFacts(), now: parts.now)
+    let grants = parts.links.up.map { parts.links[$0].load.grant.datagrams }
+    #expect(grants == [512, 0, 0])
+  }
+
+  @Test
+  func `the link that goes on sending gets the whole receive buffer, and links that pause keep a grant`() {
+    let parts = Parts()
+    var window = ReceiveWindow(datagrams: 600, links: 32)
+    _ = window.survey(parts.links.links, up: parts.links.up, host: HostFacts(), now: parts.now)
+    for slot in parts.links.up { parts.links[slot].path.measure(10_000_000, now: parts.now) }
+    func grants(afterSending slots: [Int], surveys: Int) -> [UInt16] {
+      for _ in 0..<surveys {
+        for slot in slots { parts.links[slot].load.add(bytes: 16 * 1_200) }
+        parts.pass(milliseconds: 20)
+        _ = window.survey(parts.links.links, up: parts.links.up, host: HostFacts(), now: parts.now)
+      }
+      return parts.links.up.map { parts.links[$0].load.grant.datagrams }
+    }
+    #expect(grants(afterSending: [0, 1, 2], surveys: 1) == [200, 200, 200])
+    #expect(grants(afterSending: [0], surveys: 10) == [600, 200, 200])
+    #expect(grants(afterSending: [0, 1], surveys: 1) == [300, 300, 200])
+    #expect(grants(afterSending: [0], surveys: 101) == [600, 0, 0])
+  }
+
   @Test func `the documented examples are written and read`() throws {
     let window = written { WindowGrant(datagrams: 512, longest: 32_000).write(port: 7_946, to: &$0) }
     let padding = [UInt8](repeating: MessageKind.padding, count: 3)

@@ -39,17 +39,20 @@ extension WindowGrant {
 struct LinkLoad: BitwiseCopyable {
   /// What the other end is told with each acknowledgement.
   fileprivate(set) var grant: WindowGrant = WindowGrant()
-  /// The datagrams since the last survey; a long frame counts as those that it replaces.
-  fileprivate var datagrams: UInt32 = 0
+  /// The bytes since the last survey.
+  fileprivate var bytes: UInt32 = 0
   /// The smoothed share of its grant that it uses.
   fileprivate var use: Float = 0
-  fileprivate var busyUntil: Instant = Instant()
+  /// When it last used a quarter of its share.
+  fileprivate var usedAt: Instant?
 
   init() {}
 
+  /// Counts a frame. From half a datagram on, it counts as a full datagram. Short frames count for little: they hold
+  /// acknowledgements and digests, whereas a sender that waits for room fills its frames.
   @inline(__always)
   mutating func add(bytes count: Int) {
-    datagrams &+= UInt32(truncatingIfNeeded: max(1, count / CongestionWindow.datagram))
+    bytes &+= UInt32(truncatingIfNeeded: max(count, min(2 * count, CongestionWindow.datagram)))
   }
 }
 
@@ -63,6 +66,8 @@ struct ReceiveWindow {
 
   /// The time for which a link counts as busy. Chosen here: longer than the gaps between the bursts of a far sender.
   private static var busyTime: Nanoseconds { 2_000_000_000 }
+  /// The pause, besides four round trips, after which a busy link no longer reduces the grants of others. Chosen here: five surveys.
+  private static var pause: Nanoseconds { 5 * SentFrames.readingPause }
   /// The time over which the use of a grant is smoothed, and the use that is reported. Chosen here: a full window after 3 s.
   private static var useTime: Double { 2e9 }
   private static var fullUse: Float { 0.75 }
@@ -76,30 +81,36 @@ struct ReceiveWindow {
 
   /// Gives the buffer to the links that use a quarter of their share or more.
   ///
+  /// At the start of a flood, all neighbours forward copies until the tree has formed. The one link that remains must not share the
+  /// buffer with them for all of `busyTime`.
+  ///
   /// - Returns: The first link that is found to be limited by the buffer, once.
   mutating func survey(_ links: borrowing LinkTable, up: SlotSet, host: HostFacts, now: Instant) -> Int? {
     let elapsed: Double = Double(now.since(surveyedAt))
     surveyedAt = now
-    var (busy, limited): (SlotSet, Int?) = ([], nil)
+    var (busy, sending, limited): (SlotSet, SlotSet, Int?) = ([], [], nil)
     for slot in up {
       let link: UnsafeMutablePointer<Link> = links.pointer(to: slot)
       var load: LinkLoad = link.pointee.load
-      // Datagrams in a nanosecond.
-      let rate: Double = Double(load.datagrams) / elapsed
-      if 4 * rate * Double(SentFrames.readingPause) >= Double(share) { load.busyUntil = now + Self.busyTime }
+      // Full datagrams in a nanosecond.
+      let rate: Double = Double(load.bytes) / Double(CongestionWindow.datagram) / elapsed
+      if 4 * rate * Double(SentFrames.readingPause) >= Double(share) { load.usedAt = now }
       let allowed: Double = SentFrames.rate(granted: Int(load.grant.datagrams), link.pointee.path.roundTrip)
       let use: Float = load.grant.datagrams > 0 ? Float(rate / allowed) : 0
       load.use += (use - load.use) * Float(min(1, elapsed / Self.useTime))
       if load.use >= Self.fullUse, !hasWarned { (limited, hasWarned) = (slot, true) }
-      if now < load.busyUntil { busy.insert(slot) }
-      (load.datagrams, load.grant) = (0, WindowGrant())
+      if let usedAt = load.usedAt, now < usedAt + Self.busyTime {
+        busy.insert(slot)
+        if now < usedAt + Self.pause + 4 * link.pointee.path.roundTrip.least { sending.insert(slot) }
+      }
+      (load.bytes, load.grant) = (0, WindowGrant())
       link.pointee.load = load
     }
     for slot in busy {
       let link: UnsafeMutablePointer<Link> = links.pointer(to: slot)
       guard link.pointee.level >= .release5 else { continue }
       link.pointee.load.grant = WindowGrant(
-        datagrams: UInt16(size / busy.count),
+        datagrams: UInt16(size / (sending.contains(slot) ? sending : busy).count),
         longest: host.has(link.pointee.endpoint) ? UInt16(Frame.longestOnHost) : 0)
     }
     return limited
