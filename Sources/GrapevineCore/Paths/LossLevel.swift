@@ -18,7 +18,7 @@ struct LossLevel: BitwiseCopyable {
   private var isPoliced: Bool = false
   /// The datagrams of this period, and when it may end.
   private var count: UInt32 = 0
-  private var lost: UInt32 = 0
+  private var lost: Int32 = 0
   private var periodEnd: Instant = Instant()
 
   /// What a period has shown.
@@ -52,9 +52,10 @@ struct LossLevel: BitwiseCopyable {
     _ outcome: Path.Outcome, isSlow: Bool, ceiling: Float, roundTrip: Nanoseconds, now: Instant
   ) -> Verdict {
     count &+= UInt32(truncatingIfNeeded: outcome.count)
-    lost &+= UInt32(truncatingIfNeeded: outcome.lost)
+    // At a lower rate, fewer datagrams overtake each other. The late ones would hide the losses of a test, as if a policer had relented.
+    lost &+= Int32(truncatingIfNeeded: outcome.lost + (tested > 0 ? outcome.hidden : 0))
     guard count >= Self.leastCount, now >= periodEnd else { return .none }
-    let (share, before, samples) = (min(1, Float(lost) / Float(count)), tested, Float(count))
+    let (share, before, samples) = (min(1, Float(max(0, lost)) / Float(count)), tested, Float(count))
     if before > 0 {
       begin(after: roundTrip, now: now)
       // Losses are reported later than arrivals, so a short test counts too few of them. Chosen here: a third of the jump suffices.

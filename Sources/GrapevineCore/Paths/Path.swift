@@ -21,7 +21,9 @@ struct Path: BitwiseCopyable {
     /// Those of them that have not arrived, and the datagrams that count as lost from now on.
     var missing: Int = 0
     var lost: Int = 0
-    /// When those were missed, if that was earlier.
+    /// The missing datagrams that `MissingFrames.surplus` has cancelled; negative when late datagrams have raised that surplus.
+    var hidden: Int = 0
+    /// When the lost datagrams were missed, if that was earlier.
     var missedAt: Instant = .never
   }
 

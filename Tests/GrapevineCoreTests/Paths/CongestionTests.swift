@@ -104,6 +104,37 @@ struct CongestionTests {
     #expect(slow <= 4)
   }
 
+  @Test(arguments: [true, false])
+  func `datagrams that arrive late do not make random loss look like a policer`(isRandom: Bool) {
+    var (path, sent, now) = (Path(), SentFrames(), Instant(nanoseconds: 1_000_000_000))
+    var (level, highest, count) = (LossLevel(), UInt16(0), UInt16(0))
+    sent.open(peerLimit: 1_000)
+    path.measure(40_000_000, now: now)
+    /// Sends frames for one round trip, and reports them in two steps, so that the missing frames count as lost.
+    func round(frames: Int, lacking: Int) -> [Path.Outcome] {
+      for _ in 0..<frames { sent.didSendSilent() }
+      (highest, count) = (highest + UInt16(frames), count + UInt16(frames - lacking))
+      return (0..<2).compactMap { _ in
+        now = now + 60_000_000
+        return sent.onReport(highest: highest, count: count, on: path, now: now)?.outcome
+      }
+    }
+    func judge(_ outcomes: [Path.Outcome]) -> LossLevel.Verdict {
+      var sum = Path.Outcome(bytes: 0, count: 0)
+      for outcome in outcomes {
+        (sum.count, sum.lost, sum.hidden) = (
+          sum.count + outcome.count, sum.lost + outcome.lost, sum.hidden + outcome.hidden
+        )
+      }
+      return level.add(sum, isSlow: true, ceiling: 0.06, roundTrip: 40_000_000, now: now)
+    }
+    // At the full rate, 15 frames are lost and 20 are late. Those arrive while the sender halves its rate.
+    #expect(judge(round(frames: 300, lacking: 35)) != .none)
+    _ = round(frames: 50, lacking: -20)
+    let verdict = judge(round(frames: 150, lacking: isRandom ? 8 : 0))
+    #expect((verdict == .ambient) == isRandom)
+  }
+
   @Test func `where a third is lost at any rate, the window stays modest`() {
     var (sender, generator, sum) = (Sender(), Generator(seed: 1), 0)
     for _ in 0..<400 {

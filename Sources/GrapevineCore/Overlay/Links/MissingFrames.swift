@@ -20,6 +20,9 @@ struct MissingFrames: BitwiseCopyable {
 
   init() {}
 
+  /// The frames that arrived after they had counted as lost. They hide as many later losses.
+  var surplus: Int { Int(max(0, -count)) }
+
   /// Handles a report that lacks `missing` more frames than the one before, and returns how many are lost now, and when the last
   /// of these was missed.
   mutating func add(_ missing: Int, among frames: Int, _ roundTrip: RoundTrip, now: Instant) -> (

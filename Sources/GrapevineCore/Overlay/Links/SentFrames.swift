@@ -166,10 +166,11 @@ struct SentFrames: BitwiseCopyable {
     let lacked = frames - Int(count &- reportedCount)
     (reportedHighest, reportedCount) = (highest, count)
     noteLoss(of: lacked, among: frames)
+    let surplus: Int = missing.surplus
     let (lost, missedAt) = missing.add(lacked, among: frames, path.roundTrip, now: now)
     let outcome = Path.Outcome(
       bytes: release(through: highest, of: path.inFlight), count: frames,
-      missing: min(max(0, lacked), frames), lost: lost, missedAt: missedAt)
+      missing: min(max(0, lacked), frames), lost: lost, hidden: surplus - missing.surplus, missedAt: missedAt)
     let sample = takeSample(highest, isComplete: lacked <= 0, now: now)
     return Report(frames: frames, missing: lacked, outcome: outcome, sample: sample)
   }
