@@ -278,7 +278,7 @@ public struct Configuration: Sendable, Equatable {
   /// How long a slow neighbour may stall the other members.
   ///
   /// A member that forwards a message waits an eighth less for each hop that the message has travelled, but
-  /// at least half of this time.
+  /// at least half of this time. Every wait is extended by six round trips to the neighbour.
   ///
   /// Default: 5 s, the same as `linkTimeout`.
   public var stallLimit = Duration.seconds(5)

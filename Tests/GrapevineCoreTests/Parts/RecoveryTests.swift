@@ -67,6 +67,14 @@ final class RecoveryTests {
     #expect(requests[1].at.since(requests[0].at) < requests[5].at.since(requests[4].at))
   }
 
+  @Test(arguments: [[0, 1], [0]])
+  func `a neighbour that answers no probe is asked only if it is the only holder`(holders: [Int]) {
+    for slot in holders { offer(from: 1, on: slot) }
+    parts.links[0].didProbe(now: parts.now)
+    #expect(run(seconds: 10) == nil)
+    #expect(Set(requests.map { Int($0.slot) }) == [holders.last])
+  }
+
   @Test func `a gap waits for all answers, and ends at the first message that a neighbour expects`() {
     offer(from: 5, on: 0)
     #expect(run(seconds: 15, lacking: [4, 5]) == nil)

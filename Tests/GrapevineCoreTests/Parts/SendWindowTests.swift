@@ -48,6 +48,16 @@ final class SendWindowTests {
     expect(!window.waitFor(slot, hops: 1, pushes, parts.links, now: parts.now))
   }
 
+  @Test(arguments: [0, 1, 4] as [UInt8])
+  func `a far neighbour gets six more round trips, whoever sent the message`(hops: UInt8) {
+    parts.links[0].path.measure(600_000_000, now: parts.now)
+    let waits = [0, 6_000, 2_700].map { (milliseconds: UInt64) in
+      parts.pass(milliseconds: milliseconds)
+      return window.waitFor(0, hops: hops, pushes, parts.links, now: parts.now)
+    }
+    #expect(waits == [true, true, false])
+  }
+
   /// Handles a neighbour's digest with a higher floor.
   private func readDigest(of place: Int, floor: UInt64, from slot: Int, isUnsupplied: Bool = false) {
     var entry: DigestEntry = DigestEntry(evicted: parts.streams[place].origin, floor: floor)

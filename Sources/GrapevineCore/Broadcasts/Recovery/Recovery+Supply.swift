@@ -28,6 +28,14 @@ extension Recovery {
 
     /// Whether a neighbour is beyond the message.
     var isPassed: Bool { !forgetful.isEmpty || isFarAhead }
+
+    /// Leaves out the neighbours that have not answered a probe, if another neighbour holds the message.
+    ///
+    /// The link to a killed parent lasts about as long as senders wait for a member that makes no progress.
+    mutating func omitSilent(_ links: borrowing Links) {
+      let silent: SlotSet = links.up.reduce([]) { links[$1].probes.count > 0 ? $0 | SlotSet($1) : $0 }
+      if !(holders - silent).isEmpty { (holders, hopefuls) = (holders - silent, hopefuls - silent) }
+    }
   }
 
   func supply(

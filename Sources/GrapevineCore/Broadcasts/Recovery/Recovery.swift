@@ -247,6 +247,8 @@ extension Recovery {
     _ place: Int, _ supply: Supply, isHasty: Bool, _ streams: inout StreamTable, _ tree: inout Plumtree,
     _ digests: inout DigestSchedule, _ generator: inout Generator, _ links: borrowing Links, now: Instant
   ) -> UInt64? {
+    var supply: Supply = supply
+    supply.omitSilent(links)
     if supply.holders.isEmpty { searches[place].isNextDeferred = false }
     let asked = Int(searches[place].requestSlot)
     // Also without a holder: the first holes may stay for ever, and the neighbour may have the messages behind them.
