@@ -47,6 +47,19 @@ final class TreeRuleTests {
     #expect(limits == [7_281, 145_635])
   }
 
+  @Test func `while the origin pushes to a member, a request to another neighbour names few messages`() {
+    _ = parts.streams.add(parts.links[0].peer, .reliable, now: parts.now)
+    parts.log(1, of: 3)
+    func limits() -> [UInt64] {
+      [0, 1].map { tree.requestLimit(3, from: $0, parts.store, parts.streams, parts.links) }
+    }
+    parts.links[1].path.measure(20_000_000, now: parts.now)
+    #expect(limits() == [.max, 7_281])
+    // The origin has evicted the missing messages.
+    parts.streams.recordOffer(of: 3, on: 0, low: 9, high: 9, isSkipped: false)
+    #expect(limits() == [.max, .max])
+  }
+
   @Test func `a lazy link replaces a closed eager link`() {
     tree.linkDown(0, others: parts.links.up - SlotSet(0), parts.streams, &parts.generator, parts.links)
     expect(tree.eager == SlotSet(1) | SlotSet(2) && tree.owes(2))
