@@ -126,7 +126,7 @@ extension Transfers {
     // Nothing that is not longer than a head fits beside much else.
     guard writer.remaining >= 1 + TransferHead.byteCount + 5 else { return false }
     let isEmpty = writer.count <= Frame.linkHeader
-    switch writeWanted(slot, to: &writer, now: now, counters: &counters) {
+    switch writeWanted(slot, to: &writer, routes, now: now, counters: &counters) {
     case .written: return true
     case .full:
       if isEmpty { wants?.ranges.removeAll(on: slot) }
@@ -156,7 +156,7 @@ extension Transfers {
   private enum Outcome { case written, full, none }
 
   private func writeWanted(
-    _ slot: Int, to writer: inout Writer, now: Instant, counters: inout Counters
+    _ slot: Int, to writer: inout Writer, _ routes: Routes, now: Instant, counters: inout Counters
   ) -> Outcome {
     guard let wants else { return .none }
     var looked = 0
@@ -166,8 +166,18 @@ extension Transfers {
       if range.next < range.end, let transfer = places[Int(range.place)], let store = transfer.store {
         let index = Int(range.next)
         let position = index < transfer.count ? store.positions[index] : 0
-        // Fragments that are not here, or not pushed yet, are pushed in their turn.
-        if position != 0, position <= transfer.links[slot].cursor {
+        if position > transfer.links[slot].cursor {
+          // The push goes on until it reaches the fragment. It would otherwise wait behind all repairs of newer messages.
+          let outcome: Outcome = push(
+            Int(range.place), slot, to: &writer, routes, now: now, counters: &counters)
+          if position <= transfer.links[slot].cursor || outcome == .none {
+            wants.ranges[first: slot].next += 1
+          }
+          if outcome == .none { continue }
+          return outcome
+        }
+        // Fragments that are not here yet are pushed when they arrive.
+        if position != 0 {
           guard write(transfer, store, index, to: &writer) else { return .full }
           wants.ranges[first: slot].next += 1
           noteServed(transfer, now: now)

@@ -155,12 +155,12 @@ extension Transfers {
 
   /// Restarts the timeout of a transfer when others that it may be queued behind have received fragments.
   ///
-  /// Neighbours answer requests for their oldest transfer first. So those that began a whole timeout after its last fragment are
+  /// Neighbours answer requests for their oldest transfer first. So newer ones that began a whole timeout after its last fragment are
   /// not ahead of it, and one that nobody supplies fails in a steady flow of others, too. Fragments may be far ahead of their
   /// announcement, so those without one count as well.
   private func noteQueue(before transfer: Transfer) {
     for case let other? in places where !other.isOwn && other.received > 0 {
-      guard other.startedAt < transfer.lastNew + patience else { continue }
+      guard other.isOlder(than: transfer) || other.startedAt < transfer.lastNew + patience else { continue }
       transfer.queuedAt = max(transfer.queuedAt, other.lastNew)
     }
   }

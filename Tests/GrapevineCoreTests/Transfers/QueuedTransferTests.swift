@@ -36,10 +36,12 @@ struct QueuedTransferTests {
     #expect(receiver.deliveries.map(\.payload.count) == [1_000_000, 3_001])
   }
 
-  @Test("more transfers than a table holds all arrive over a link that needs several timeouts for them")
-  func burst() throws {
+  @Test(
+    "more transfers than a table holds all arrive over a link that needs several timeouts for them",
+    arguments: [57_000, 60_000, 64_000])
+  func burst(length: Int) throws {
     world.throttle(receiver, datagrams: 1)
-    let bytes = World.bytes(60_000)
+    let bytes = World.bytes(length)
     for _ in 0..<70 { try world.broadcast(bytes: bytes, from: sender) }
     #expect(world.run(60_000) { receiver.deliveries.count + receiver.gaps.count == 70 })
     #expect(receiver.gaps.isEmpty)
