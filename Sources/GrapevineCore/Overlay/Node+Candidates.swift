@@ -15,7 +15,6 @@ extension Node {
 
   private mutating func learnSomeCandidates(now: Instant) {
     links.nextCandidates = now + Self.candidatePause
-    links.listedCount = membership.table.livingCount
     links.isListComplete = membership.sync.readiness.isReached
     if membership.table.goneCount > 0 { forgetDeparted() }
     for _ in 0..<Self.candidatesAtOnce {

@@ -45,6 +45,7 @@ extension Node {
   @inline(never)
   mutating func surveyReach(now: Instant) {
     let (living, due): (Int, Instant) = (membership.table.livingCount, links.reach.greetAt)
+    links.listedCount = living
     let isSmall: Bool = living > 1 && living <= (links.reach.isMesh ? Reach.meshLimit : Reach.meshMembers)
     links.reach = Reach(isMesh: isSmall && configuration.formsMesh, changes: membership.table.changes)
     // A suspect needs no copy. If it is still running, it requests what it has missed.

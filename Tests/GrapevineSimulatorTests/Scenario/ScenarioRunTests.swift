@@ -13,6 +13,17 @@ struct ScenarioRunTests {
     return try scenario.run(seed: seed)
   }
 
+  @Test(
+    "a cluster that outgrows its mesh while it forms needs at most a tenth more datagrams than version 0.8.0")
+  func forming() throws {
+    let text =
+      "nodes 100\nlatency fixed 10ms jitter 10%\nat 0s..1s join\nat 1s broadcast 1 from 1\nexpect members within 1s"
+    let reports = try (1...3).map { try report(text, seed: $0) }
+    #expect(reports.allSatisfy { $0.holds })
+    // Version 0.8.0 sends 130,830 datagrams with these seeds.
+    #expect(reports.reduce(0) { $0 + $1.traffic.sent } <= 143_913)
+  }
+
   @Test("without faults everybody has everything, at once and once")
   func plain() throws {
     let report = try report(

@@ -35,10 +35,11 @@ struct Links: ~Copyable {
   let linkTimeout: Nanoseconds
   let acknowledgeDelay: Nanoseconds
 
-  /// Living members on this node's list, itself among them, and when some are remembered here; 0 without a list.
+  /// Living members on this node's list, itself among them; 0 without a list.
   var listedCount = 0
+  /// When members of the list are next remembered as candidates.
   var nextCandidates = Instant()
-  /// Whether the list was complete when `listedCount` was taken. A member that is joining lists only a few members.
+  /// Whether the list was complete when candidates were last drawn. A member that is joining lists only a few members.
   var isListComplete: Bool = false
   /// Members with another version that were reported.
   var otherVersions = KnownStrangers()
