@@ -22,6 +22,21 @@ struct NewMessageOrderTests {
     #expect(newcomer.texts == ["first", "second", "third"] && newcomer.orderGaps.isEmpty)
   }
 
+  @Test(arguments: [(3, nil), (4, nil), (6, 5)] as [(UInt64, UInt64?)])
+  func `a message that skips missing history still waits for new messages behind it`(
+    last: UInt64, awaited: UInt64?
+  ) {
+    let parts = Parts()
+    var keeper = OrderKeeper(identity: MemberID(1), configuration: parts.configuration, seed: 1)
+    // Messages 1 to 3 are missing history, and of the new messages only 4 has arrived.
+    parts.streams.raiseStart(of: 2, to: 3)
+    parts.streams.didDeliver(4, at: 2)
+    var scan = OrderScan()
+    scan.optional = .beforeJoin
+    let required = keeper.required((Parts.origin, 1), through: last, &scan, parts.streams)
+    #expect(required?.sequence == awaited && scan.hasSkipped)
+  }
+
   @Test func `the first message of a sender is not taken for history at the end of the newcomer period`()
     throws
   {
