@@ -181,6 +181,7 @@ extension MessageMembers {
     }
     if planned.hasDirectory {
       // Some programs name their contacts at each start. Others rely on the directory, which must then know a running member.
+      // It omits members that have left: contacting their addresses could merge two clusters.
       let known: [Endpoint] = directory.members?.members.map(\.endpoint) ?? []
       let knowsAny: Bool = others.contains { known.contains(Simulation.endpoint(of: $0)) }
       let isNamed: Bool = !knowsAny || member.isMultiple(of: 2) || planned.isBare
