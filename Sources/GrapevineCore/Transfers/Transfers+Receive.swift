@@ -294,7 +294,7 @@ extension Transfers {
       guard isPaid, let place, let transfer else { continue }
       let range = WantedRange(
         place: UInt32(place), next: UInt32(truncatingIfNeeded: first),
-        end: UInt32(truncatingIfNeeded: position))
+        end: UInt32(truncatingIfNeeded: position), pushed: transfer.links[slot].cursor)
       // The oldest transfer first, so that later ones cannot keep it waiting.
       wants.ranges.insert(range, on: slot) {
         $0.place == range.place ? $0.next > range.next : places[Int($0.place)].map(transfer.isOlder) ?? true

@@ -167,17 +167,11 @@ extension Transfers {
         let index = Int(range.next)
         let position = index < transfer.count ? store.positions[index] : 0
         if position > transfer.links[slot].cursor {
-          // The push goes on until it reaches the fragment. It would otherwise wait behind all repairs of newer messages.
+          // A requested fragment that has not been pushed yet must not wait behind the repairs of newer messages.
           let outcome: Outcome = push(
             Int(range.place), slot, to: &writer, routes, now: now, counters: &counters)
-          if position <= transfer.links[slot].cursor || outcome == .none {
-            wants.ranges[first: slot].next += 1
-          }
-          if outcome == .none { continue }
-          return outcome
-        }
-        // Fragments that are not here yet are pushed when they arrive.
-        if position != 0 {
+          guard outcome == .none else { return outcome }
+        } else if position != 0, position <= range.pushed {
           guard write(transfer, store, index, to: &writer) else { return .full }
           wants.ranges[first: slot].next += 1
           noteServed(transfer, now: now)

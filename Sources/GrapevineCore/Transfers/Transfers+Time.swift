@@ -155,9 +155,9 @@ extension Transfers {
 
   /// Restarts the timeout of a transfer when others that it may be queued behind have received fragments.
   ///
-  /// Neighbours answer requests for their oldest transfer first. So newer ones that began a whole timeout after its last fragment are
-  /// not ahead of it, and one that nobody supplies fails in a steady flow of others, too. Fragments may be far ahead of their
-  /// announcement, so those without one count as well.
+  /// Neighbours answer requests for their oldest transfer first, so every older transfer counts. A newer transfer counts only if it began
+  /// within one timeout of this transfer's last fragment. Otherwise a steady flow would keep a transfer alive that nobody supplies.
+  /// Transfers without an announcement count too, because fragments may be far ahead of it.
   private func noteQueue(before transfer: Transfer) {
     for case let other? in places where !other.isOwn && other.received > 0 {
       guard other.isOlder(than: transfer) || other.startedAt < transfer.lastNew + patience else { continue }

@@ -27,6 +27,8 @@ struct WantedRange: BitwiseCopyable {
   var place: UInt32
   var next: UInt32
   var end: UInt32
+  /// The link's cursor when the request arrived. Fragments that are pushed later need no second copy.
+  var pushed: UInt32
 }
 
 /// The answer about a transfer that is not in the table.
@@ -442,7 +444,8 @@ extension Transfers {
     wants?.ranges.replaceAll(on: slot) { range in
       guard Int(range.place) == place else { return range }
       return range.end > end
-        ? WantedRange(place: range.place, next: max(range.next, end), end: range.end) : nil
+        ? WantedRange(place: range.place, next: max(range.next, end), end: range.end, pushed: range.pushed)
+        : nil
     }
   }
 }

@@ -47,6 +47,38 @@ struct QueuedTransferTests {
     #expect(receiver.gaps.isEmpty)
   }
 
+  @Test("a request for fragments that are not pushed yet brings each of them once")
+  func unpushed() throws {
+    // The first fragment is lost once, so the relay holds the fragments in another order than their numbers.
+    var hasLost = false
+    world.isLost = { packet in
+      defer { hasLost = hasLost || packet.bytes.count > 500 }
+      return !hasLost && packet.bytes.count > 500
+    }
+    let id = try world.broadcast(large: World.bytes(30_000), from: sender)
+    try #require(world.run(1_000) { !receiver.deliveries.isEmpty })
+    let found = receiver.node.transfers.transfer((1, id.sequence))
+    let transfer = try #require(found)
+    let (routes, slot) = (receiver.node.routes, try #require(receiver.node.links.up.first))
+    let firstIndex = transfer.store?.arrival(0).0
+    try #require(firstIndex != 0)
+    // The neighbour is a child that has received nothing, and asks for everything.
+    (transfer.wanting, transfer.satisfied, transfer.stopped) = (SlotSet(slot), [], [])
+    transfer.links[slot].cursor = 0
+    var counters = Counters()
+    let want: [UInt8] = [1, 0, UInt8(transfer.count)]
+    var cursor = Cursor(want.rawSpan)
+    _ = try receiver.node.transfers.onLinkMessage(
+      MessageKind.want, transfer.head, from: slot, &cursor, status: .unknown, routes, now: world.now,
+      counters: &counters, into: &receiver.effects)
+    for _ in 0..<100 {
+      _ = written {
+        _ = receiver.node.transfers.writeFragment(slot, to: &$0, routes, now: world.now, counters: &counters)
+      }
+    }
+    #expect(Int(transfer.links[slot].cursor) == transfer.count && counters.fragmentsRepaired == 0)
+  }
+
   @Test("a transfer that nobody supplies is reported, although later ones keep arriving")
   func unsupplied() throws {
     world.isLost = { Self.carries($0, length: 3_001) }
