@@ -58,6 +58,17 @@ final class SendWindowTests {
     #expect(waits == [true, true, false])
   }
 
+  @Test
+  func `a forwarder stops waiting for a far neighbour before the origin stops waiting for the forwarder`() {
+    parts.links[0].path.measure(600_000_000, now: parts.now)
+    let waits = [0, 17_000, 2_000].map { (milliseconds: UInt64) in
+      parts.pass(milliseconds: milliseconds)
+      window.onWaiting(0, now: parts.now)
+      return window.waitFor(0, hops: 1, pushes, parts.links, now: parts.now)
+    }
+    #expect(waits == [true, true, false])
+  }
+
   /// Handles a neighbour's digest with a higher floor.
   private func readDigest(of place: Int, floor: UInt64, from slot: Int, isUnsupplied: Bool = false) {
     var entry: DigestEntry = DigestEntry(evicted: parts.streams[place].origin, floor: floor)

@@ -129,16 +129,21 @@ extension NeighbourWaits {
   ///
   /// - Parameters:
   ///   - stallLimit: The longest wait without progress.
+  ///   - repairTime: Extends that wait. Only the origin multiplies it, since forwarders must stop waiting before the origin does.
   ///   - isHeldBack: Whether its requests wait here. It then has four times as long, as it has while it waits for another member.
   ///     Chosen here: not for ever, since members may wait for each other in a ring.
-  mutating func holdsUp(_ slot: Int, isOwn: Bool, stallLimit: Nanoseconds, isHeldBack: Bool, now: Instant)
+  mutating func holdsUp(
+    _ slot: Int, isOwn: Bool, stallLimit: Nanoseconds, repairTime: Nanoseconds, isHeldBack: Bool, now: Instant
+  )
     -> Bool
   {
     if records[slot].blockingSince == Instant() { records[slot].blockingSince = now }
     blocking.insert(slot)
     if !isOwn { blockingOthers.insert(slot) }
     let factor: UInt64 = isHeldBack || now < records[slot].waitsUntil ? 4 : 1
-    if now >= records[slot].blockingSince + factor * stallLimit { stalled.insert(slot) }
+    let usual: Nanoseconds = stallLimit + repairTime
+    let wait: Nanoseconds = max(usual, factor * (isOwn ? usual : stallLimit))
+    if now >= records[slot].blockingSince + wait { stalled.insert(slot) }
     return !stalled.contains(slot)
   }
 

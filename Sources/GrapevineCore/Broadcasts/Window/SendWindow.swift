@@ -291,16 +291,15 @@ extension SendWindow {
   /// Records that a neighbour holds up a message, and returns whether the message still waits for it.
   ///
   /// Members that forward a message wait an eighth less for each hop that it travelled, and half as long at least. The
-  /// member before them, which waits meanwhile, then sees them continue in time. A long path adds the time of some repairs,
-  /// for which WAITING excuses this node.
+  /// member before them, which waits meanwhile, then sees them continue in time. Every member adds six round trips, because repairs on a long
+  /// path take that long. Meanwhile it sends WAITING, so that the member before it keeps waiting.
   mutating func waitFor(
     _ slot: Int, hops: UInt8, _ pushes: borrowing PushQueues, _ links: borrowing Links, now: Instant
   ) -> Bool {
     let longest: Nanoseconds = links.configuration.stallLimit.asNanoseconds
-    let limit: Nanoseconds =
-      longest - longest / 8 * UInt64(min(hops, 4)) + 6 * links[slot].path.roundTrip.least
     return waits.holdsUp(
-      slot, isOwn: hops == 0, stallLimit: limit, isHeldBack: pushes.hasRepairs(slot), now: now)
+      slot, isOwn: hops == 0, stallLimit: longest - longest / 8 * UInt64(min(hops, 4)),
+      repairTime: 6 * links[slot].path.roundTrip.least, isHeldBack: pushes.hasRepairs(slot), now: now)
   }
 }
 
