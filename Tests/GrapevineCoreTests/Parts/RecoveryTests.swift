@@ -70,7 +70,7 @@ final class RecoveryTests {
   @Test(arguments: [[0, 1], [0]])
   func `a neighbour that answers no probe is asked only if it is the only holder`(holders: [Int]) {
     for slot in holders { offer(from: 1, on: slot) }
-    parts.links[0].didProbe(now: parts.now)
+    for _ in 0..<2 { parts.links[0].didProbe(now: parts.now) }
     #expect(run(seconds: 10) == nil)
     #expect(Set(requests.map { Int($0.slot) }) == [holders.last])
   }

@@ -56,6 +56,7 @@ final class TreeRuleTests {
     parts.links[1].path.measure(20_000_000, now: parts.now)
     #expect(limits() == [.max, 7_281])
     // The origin has evicted the missing messages.
+    parts.streams.raiseFloor(of: 3, on: 0, to: 9)
     parts.streams.recordOffer(of: 3, on: 0, low: 9, high: 9, isSkipped: false)
     #expect(limits() == [.max, .max])
   }

@@ -31,9 +31,9 @@ extension Recovery {
 
     /// Leaves out the neighbours that have not answered a probe, if another neighbour holds the message.
     ///
-    /// The link to a killed parent lasts about as long as senders wait for a member that makes no progress.
+    /// If this member kept asking a killed parent until that link timed out, senders would give up on this member first.
     mutating func omitSilent(_ links: borrowing Links) {
-      let silent: SlotSet = links.up.reduce([]) { links[$1].probes.count > 0 ? $0 | SlotSet($1) : $0 }
+      let silent: SlotSet = links.up.reduce([]) { links[$1].isUnresponsive ? $0 | SlotSet($1) : $0 }
       if !(holders - silent).isEmpty { (holders, hopefuls) = (holders - silent, hopefuls - silent) }
     }
   }

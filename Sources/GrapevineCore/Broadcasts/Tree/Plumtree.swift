@@ -543,8 +543,8 @@ extension Plumtree {
     links.up.first { isSparing($0, place, streams, links) }
   }
 
-  /// Returns the messages of a stream that one request to a neighbour may name. That is few while its origin is sparing, or while
-  /// the origin pushes to this node and could be asked instead: a request cannot be withdrawn, and the origin may turn out to be faster.
+  /// Returns the messages of a stream that one request to a neighbour may name. A request cannot be withdrawn. So it is limited
+  /// while the origin is sparing its uplink or could be asked instead, because the origin may turn out to be faster.
   ///
   /// Chosen here: half a second of datagrams at 1 Mbit/s, for each 50 ms of the round trip. A member makes one request in a round
   /// trip, so a fixed size would limit its rate on a long path.
@@ -553,10 +553,11 @@ extension Plumtree {
     _ links: borrowing Links
   ) -> UInt64 {
     let bytes: UInt64 = (64 << 10) * max(1, links[slot].path.roundTrip.least / 50_000_000)
-    guard let origin = links.up.first(where: { links[$0].peer == streams[place].origin }),
-      states[origin].isSparing
-        || origin != slot && isEager(origin) && streams[place, on: origin].low <= streams[place].floor &+ 1
-    else { return .max }
+    guard let origin = links.up.first(where: { links[$0].peer == streams[place].origin }) else { return .max }
+    let isAlternative: Bool =
+      (eager - far(links) - SlotSet(slot)).contains(origin) && !links[origin].isUnresponsive
+      && streams[place, on: origin].low <= streams[place].floor &+ 1
+    guard states[origin].isSparing || isAlternative else { return .max }
     // The messages of other senders may be a thousand times as large.
     let last: UInt64? = store.log.find(stream: place, sequence: streams[place].floor)
     return max(1, bytes / (last.map { UInt64(store.log[$0].length) + 8 } ?? store.log.meanSize))

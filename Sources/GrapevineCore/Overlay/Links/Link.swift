@@ -207,6 +207,9 @@ extension Link {
     watch.restart(now: now)
   }
 
+  /// Whether a probe has timed out, and nothing has been received since.
+  var isUnresponsive: Bool { probes.count > 1 }
+
   /// Whether the last probe has timed out and no other is left.
   func isGone(now: Instant) -> Bool { UInt64(probes.count) >= probeLimit && now >= probes.nextAt }
 }
