@@ -180,12 +180,13 @@ struct HyParView: OverlayAlgorithm {
 
   /// Sends a newcomer's FORWARDJOIN to every other neighbour (DSN 2007 §4.2.1, Algorithm 1).
   ///
-  /// A member that is shedding the links of a mesh starts no more walks than the newcomer's view can use.
+  /// A member that is still shedding the links of a mesh sends it to only as many neighbours as it will keep.
   private func announce(
     _ newcomer: PeerRecord, except slot: Int, links: inout Links, now: Instant,
     counters: inout Counters, into effects: inout Effects
   ) {
-    for other in (links.up - links.parting.slots - SlotSet(slot)).prefix(links.viewLimit - 1) {
+    let limit: Int = links.viewLimit - 1 + links.surroundings.bridges.count
+    for other in (links.up - links.parting.slots - SlotSet(slot)).prefix(limit) {
       let walk = ForwardJoin(ttl: activeWalk, newcomer: newcomer)
       links.send(on: other, now: now, counters: &counters, into: &effects) {
         walk.write(to: &$1)
