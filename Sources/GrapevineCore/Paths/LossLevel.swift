@@ -52,7 +52,8 @@ struct LossLevel: BitwiseCopyable {
     _ outcome: Path.Outcome, isSlow: Bool, ceiling: Float, roundTrip: Nanoseconds, now: Instant
   ) -> Verdict {
     count &+= UInt32(truncatingIfNeeded: outcome.count)
-    // At a lower rate, fewer datagrams overtake each other. The late ones would hide the losses of a test, as if a policer had relented.
+    // When a test lowers the rate, reordered datagrams catch up and cancel later losses in the count. Without a correction, the losses
+    // would seem to stop, as they do behind a policer.
     lost &+= Int32(truncatingIfNeeded: outcome.lost + (tested > 0 ? outcome.hidden : 0))
     guard count >= Self.leastCount, now >= periodEnd else { return .none }
     let (share, before, samples) = (min(1, Float(max(0, lost)) / Float(count)), tested, Float(count))

@@ -3,7 +3,8 @@
 //   WINDOW   0x2a  datagrams(v)  longest(v)  port(2)        behind an ACKNOWLEDGE
 //
 // The handshake gives each link an equal share, which suffices when all are busy. Mostly one or two are, and these get the whole
-// buffer between them. A WINDOW counts until the next ACKNOWLEDGE, so a lost one needs no repair.
+// buffer between them. A busy link that pauses keeps a smaller grant, so the grants can add up to twice the buffer until the next survey.
+// A WINDOW counts until the next ACKNOWLEDGE, so a lost one needs no repair.
 
 extension MessageKind {
   /// More room than the handshake has announced. Only for members of `ProtocolLevel.release5`.
@@ -39,7 +40,7 @@ extension WindowGrant {
 struct LinkLoad: BitwiseCopyable {
   /// What the other end is told with each acknowledgement.
   fileprivate(set) var grant: WindowGrant = WindowGrant()
-  /// The bytes since the last survey.
+  /// The bytes since the last survey, as `add` weighs them.
   fileprivate var bytes: UInt32 = 0
   /// The smoothed share of its grant that it uses.
   fileprivate var use: Float = 0
@@ -66,7 +67,7 @@ struct ReceiveWindow {
 
   /// The time for which a link counts as busy. Chosen here: longer than the gaps between the bursts of a far sender.
   private static var busyTime: Nanoseconds { 2_000_000_000 }
-  /// The pause, besides four round trips, after which a busy link no longer reduces the grants of others. Chosen here: five surveys.
+  /// After this pause plus four round trips, a busy link no longer reduces the grants of others. Chosen here: five surveys.
   private static var pause: Nanoseconds { 5 * SentFrames.readingPause }
   /// The time over which the use of a grant is smoothed, and the use that is reported. Chosen here: a full window after 3 s.
   private static var useTime: Double { 2e9 }
