@@ -41,6 +41,22 @@ struct HistoryTests {
       newcomer.historyCount == newcomer.deliveries.count && newcomer.payloads.count == newcomer.historyCount)
   }
 
+  @Test func `new messages leave no hole in the history that a newcomer is fetching`() throws {
+    let members = try world.cluster(2, configuration: Use.deliver.configuration)
+    try world.send(70, of: [50_000], from: members[0], every: 20)
+    world.isLost = { [world] packet in
+      packet.destination == World.endpoint(9) && packet.bytes.count > 500
+        && world.members[2].deliveries.count >= 5
+    }
+    let newcomer = try admit(Use.deliver.configuration)
+    try #require(world.run(1_000) { newcomer.deliveries.count >= 5 })
+    try world.send(60, of: [50_000], from: members[0], every: 20)
+    world.run(1_000)
+    world.isLost = { _ in false }
+    world.run(20_000)
+    #expect(newcomer.deliveries.map(\.sequence).sorted() == Array(1...130))
+  }
+
   @Test func `a copy of the history repeats no message that has arrived behind a hole`() throws {
     let members = try world.cluster(2, configuration: Use.redis.configuration)
     let lost = [UInt8](repeating: 0xa5, count: 100)

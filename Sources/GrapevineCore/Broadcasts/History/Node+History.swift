@@ -13,6 +13,9 @@ extension Node {
     of place: Int, after entry: DigestEntry, now: Instant, into effects: inout Effects
   ) {
     let isCopied: Bool = beginsAtStarts && history.isAllowed(now: now)
+    // The neighbours' histories move on with new messages. A member that has begun to fetch must not follow, or it would leave a hole.
+    let isFetching: Bool = broadcasts.streams[place].floor > broadcasts.streams[place].settled.skipped
+    guard isCopied || !isFetching || broadcasts.past.isReturning else { return }
     let cut: UInt64 = broadcasts.store.budget == nil ? entry.history.ofLog : entry.history.ofBudget
     let last: UInt64 = isCopied ? entry.floor : min(cut, entry.floor)
     // All that a newcomer hears of before it has joined will be history.
