@@ -34,6 +34,8 @@ struct LossEvidence {
   var isBlocking: Bool = false
   /// The oldest of the neighbours' latest answers that they neither have nor expect the message; zero if one has not said so.
   var deniedAt: Instant = Instant()
+  /// When the member found that its wait is over, and began to poll. New evidence can move the end of the wait far into the past.
+  var polledSince: Instant = Instant()
 }
 
 /// The rule that decides when a missing message is lost.
@@ -60,13 +62,19 @@ struct LossRule: BitwiseCopyable {
   /// that long at 1 Mbit/s.
   func isLost(_ evidence: LossEvidence, now: Instant) -> Bool {
     let end: Instant = waitEnd(evidence)
-    return now >= end && (evidence.deniedAt >= end || now >= end + 6 * shortWait) || now >= timeout(evidence)
+    return now >= end && (evidence.deniedAt >= end || now >= pollEnd(evidence, after: end))
+      || now >= timeout(evidence)
   }
 
   /// Returns when to poll the neighbours or to ask `isLost` again, if the evidence does not change.
   func nextCheck(_ evidence: LossEvidence, now: Instant) -> Instant {
     let end: Instant = waitEnd(evidence)
-    return min(now < end ? end : end + 6 * shortWait, timeout(evidence))
+    return min(now < end ? end : pollEnd(evidence, after: end), timeout(evidence))
+  }
+
+  /// Returns until when the neighbours may answer.
+  private func pollEnd(_ evidence: LossEvidence, after waitEnd: Instant) -> Instant {
+    max(waitEnd, evidence.polledSince) + 6 * shortWait
   }
 
   /// Returns from when the neighbours' answers decide.

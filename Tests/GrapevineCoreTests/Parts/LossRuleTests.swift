@@ -7,7 +7,7 @@ import Testing
 struct LossRuleTests {
   enum Fact {
     case passed, evicted, overdue, blocking, offered, old, noBudget, isolated, linkedAt20, newLinkAt118,
-      silent
+      silent, polledAt100
   }
 
   struct Case: CustomTestStringConvertible {
@@ -58,6 +58,7 @@ struct LossRuleTests {
     Case(.present, [.passed, .silent], 35),
     Case(.present, [.silent], small: 150, large: 120),
     Case(.present, [.silent, .newLinkAt118], small: 150, large: 123),
+    Case(.absent, [.passed, .overdue, .silent, .polledAt100], small: 130, large: 120),
     Case(.replaced, [.offered, .silent], small: 150, large: 120),
   ]
 
@@ -77,7 +78,8 @@ struct LossRuleTests {
       stalledAt: Self.start, offeredAt: facts.contains(.offered) ? .never : Self.start,
       isPassed: facts.contains(.passed), isEvicted: facts.contains(.evicted),
       isOverdue: facts.contains(.overdue), isBlocking: facts.contains(.blocking),
-      deniedAt: facts.contains(.silent) ? Instant() : now)
+      deniedAt: facts.contains(.silent) ? Instant() : now,
+      polledSince: facts.contains(.polledAt100) ? Self.start + 100 * World.second : Instant())
   }
 
   @Test(arguments: cases) func `a message is lost at the time in the table, and a check is due then`(

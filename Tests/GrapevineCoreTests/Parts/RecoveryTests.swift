@@ -81,6 +81,15 @@ final class RecoveryTests {
     #expect(run(seconds: 10, lacking: [4, 5, 2]) == 2)
   }
 
+  @Test func `neighbours are polled before a gap, even if new evidence shows that the wait ended long ago`() {
+    for slot in 0...2 { parts.streams.recordOffer(of: 2, on: slot, low: 1, high: 5, isSkipped: false) }
+    #expect(run(seconds: 50, lacking: [5, 5, 5]) == nil)
+    // One neighbour reports the messages as lost, which shortens the wait to 5 s. Another has found the third one meanwhile.
+    parts.streams.raiseFloor(of: 2, on: 0, to: 5)
+    parts.streams.recordOffer(of: 2, on: 0, low: 6, high: 5, isSkipped: true)
+    #expect(run(seconds: 5, lacking: [5, 2, 5]) == 2)
+  }
+
   @Test func `a stream leaves the list when its messages have arrived`() {
     expect(recovery.check(at: 0, parts.streams) == 2)
     parts.log(5)

@@ -32,6 +32,8 @@ struct Recovery: ~Copyable {
     /// Since when nobody offers the first missing message; zero when somebody does.
     var unsuppliedSince = Instant()
     var waits = EndedWaits()
+    /// See `LossEvidence.polledSince`.
+    var polledSince = Instant()
     var sender = SenderOutlook()
     var wasEvicted: Bool = false
   }
@@ -508,12 +510,15 @@ extension Recovery {
       searches[place].unsuppliedSince = now
     }
     searches[place].requestAt = now + 4 * links.configuration.repairTimeout.asNanoseconds
-    let evidence: LossEvidence = evidence(
+    var evidence: LossEvidence = evidence(
       about: place, supply, isHasty: isHasty, streams, digests, links, now: now)
+    let end: Instant = rule.waitEnd(evidence)
+    if evidence.polledSince < end, now >= end {
+      (searches[place].polledSince, evidence.polledSince) = (now, now)
+    }
     if rule.isLost(evidence, now: now), let last = giveUp(place, supply, streams, links, now: now) {
       return last
     }
-    let end: Instant = rule.waitEnd(evidence)
     let silent: SlotSet =
       isHasty ? [] : unanswered(about: place, since: now < end ? Instant() : end, supply, streams, links)
     poll(silent, about: place, streams, digests, now: now)
@@ -551,7 +556,8 @@ extension Recovery {
       stalledAt: since == Instant() || supply.isUnsent ? .never : searches[place].missingSince,
       offeredAt: since,
       isPassed: supply.isPassed, isEvicted: supply.isEvicted, isOverdue: isHasty || isOverdue(place, streams),
-      isBlocking: !supply.hasRoomBehindHole, deniedAt: deniedAt)
+      isBlocking: !supply.hasRoomBehindHole, deniedAt: deniedAt,
+      polledSince: searches[place].polledSince)
   }
 
   /// Whether a stream's first missing message needs no timeout of its own: it is history, or follows a gap.
