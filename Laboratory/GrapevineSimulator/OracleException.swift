@@ -24,8 +24,6 @@ package enum OracleException: String, CaseIterable, Sendable {
   /// The neighbour was within one maximum-size message of its retention limit. It evicts whole messages, also to reorder its log.
   /// Or it is a new member, and has fetched a whole history of 4 MiB that ends just before the message.
   case nearRetentionLimit = "retention: near the limit"
-  /// The neighbour retained a large message beyond its limit, and then restarted.
-  case beyondLimitAtRestart = "retention: beyond the limit at a restart"
   /// A crash, a pause or a partition interrupted a new neighbour's fetch of its history.
   case interruptedHistory = "history: fetch interrupted"
 

@@ -137,9 +137,7 @@ struct LogWitness {
         "had dropped it with room left (\(use.messages) messages, \(use.payloadBytes) B)", nil
       )
     } else if saved[neighbour]?.contains(message) == true {
-      // A large message lingers beyond the budget only in the run that has received it.
-      let fits: Bool = use.bytes + length <= plan.members[neighbour].keptBytes ?? .max
-      (fault, exception) = ("had lost it in an orderly restart", fits ? nil : .beyondLimitAtRestart)
+      (fault, exception) = ("had lost it in an orderly restart", nil)
     } else if let reason = history[neighbour]?[message] {
       if hasFullHistory(neighbour, after: message) { return GapFinding(exceptions: [.nearRetentionLimit]) }
       // A crash may end the fetching.
