@@ -513,9 +513,8 @@ extension Recovery {
     var evidence: LossEvidence = evidence(
       about: place, supply, isHasty: isHasty, streams, digests, links, now: now)
     let end: Instant = rule.waitEnd(evidence)
-    if evidence.polledSince < end, now >= end {
-      (searches[place].polledSince, evidence.polledSince) = (now, now)
-    }
+    if evidence.polledSince < end { evidence.polledSince = now < end ? Instant() : now }
+    searches[place].polledSince = evidence.polledSince
     if rule.isLost(evidence, now: now), let last = giveUp(place, supply, streams, links, now: now) {
       return last
     }
