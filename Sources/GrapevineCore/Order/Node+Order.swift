@@ -137,14 +137,14 @@ extension Node {
       return max(
         place.map { broadcasts.streams[$0].lastActive } ?? Instant(),
         links.slot(ofMember: sender).map { links[$0].lastHeard } ?? Instant())
-    } stalledSince: { name in
+    } isDenied: { name in
       let sender: RunStatus.Kind = membership.status(ofRun: name.origin).kind
-      guard sender != .present else { return .never }
-      guard name != OrderKeeper.content(of: name) else { return transfers.stalledSince(name, on: links.up) }
+      guard sender != .present else { return false }
+      guard name != OrderKeeper.content(of: name) else { return transfers.isDenied(name, on: links.up) }
       // After a restart, neighbours may still be fetching the message, and recovery asks them.
       let isSought: Bool =
         (sender == .left || sender == .replaced) && OrderKeeper.isKnown(name, broadcasts.streams)
-      return isSought ? .never : broadcasts.stalledSince(name.origin, links)
+      return !isSought && broadcasts.isDenied(name.origin, links)
     }
   }
 

@@ -170,7 +170,7 @@ extension OrderKeeper {
   mutating func advance(
     _ streams: borrowing StreamTable, incomplete: StreamPlaces, now: Instant, counters: inout Counters,
     into effects: inout Effects, isAlone: Bool, heardAt: (UInt64) -> Instant,
-    stalledSince: (MessageName) -> Instant
+    isDenied: (MessageName) -> Bool
   ) {
     looksBefore = looks
     if now >= limits.shrinkAt, held.ready == nil { shrink(now: now) }
@@ -184,7 +184,7 @@ extension OrderKeeper {
       now >= patience.deadline(heldAt: held[oldest].heldAt)
     {
       patience.endWaits(
-        in: &held, streams, isAlone: isAlone, now: now, heardAt: heardAt, stalledSince: stalledSince)
+        in: &held, streams, isAlone: isAlone, now: now, heardAt: heardAt, isDenied: isDenied)
       releaseReady(streams, counters: &counters, into: &effects)
     }
     if retryAt != .never { retryAt = now + Self.retryDelay }

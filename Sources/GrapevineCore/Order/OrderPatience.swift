@@ -8,17 +8,25 @@
 // - This node has no neighbour to ask. Order waits as long as others keep messages.
 // - Another sender has gone on without the missing message, and its own messages wait for those behind the hole. Members with a
 //   timeout do that, and so do a new run and a member without the topic of a large message. The sign of this case is that the sender
-//   is heard while the hole stays.
+//   is still heard after all neighbours have denied the missing message.
 
 /// Decides which held messages go on without their dependencies.
 struct OrderPatience {
+  /// The evidence that another sender has gone on without an origin's missing message.
+  private struct Sign {
+    /// Since when all reviews have found that no neighbour has the message.
+    let deniedAt: Instant
+    /// When a review first found that the other sender was heard after that.
+    var heardAt: Instant = .never
+  }
+
   /// Whether the wait for a known message has no timeout here.
   let followsRecovery: Bool
   private let timeout: Nanoseconds
   private let gap: Nanoseconds
   private var reviewAt = Instant()
-  /// By origin, since when all reviews have found that sign.
-  private var passedAt: [UInt64: Instant] = [:]
+  /// By origin.
+  private var signs: [UInt64: Sign] = [:]
 
   init(_ configuration: Configuration) {
     let rule = LossRule(configuration)
@@ -37,41 +45,31 @@ struct OrderPatience {
   ///
   /// - Parameters:
   ///   - heardAt: Returns when a sender's last message arrived, or the last frame of its link.
-  ///   - stalledSince: Returns since when nobody supplies a message whose sender is gone; otherwise `never`.
+  ///   - isDenied: Returns whether a message's sender is gone, and all neighbours have said that they lack the message.
   mutating func endWaits(
     in held: inout HoldBack, _ streams: borrowing StreamTable, isAlone: Bool, now: Instant,
-    heardAt: (UInt64) -> Instant, stalledSince: (MessageName) -> Instant
+    heardAt: (UInt64) -> Instant, isDenied: (MessageName) -> Bool
   ) {
     guard let oldest = held.oldest else { return }
     guard followsRecovery else { return held.force(oldest) }
-    let before: [UInt64: Instant] = held[oldest].heldAt < reviewAt ? passedAt : [:]
-    passedAt = [:]
+    let before: [UInt64: Sign] = held[oldest].heldAt < reviewAt ? signs : [:]
+    signs = [:]
     // Chosen here: a review reads all held messages, and is late by a small part of the shortest wait.
     reviewAt = now + max(1, gap / 5)
     var (all, first): ([Int], [Int]) = ([], [])
-    // By origin, the other senders that wait for its held messages.
-    var followers: [UInt64: Set<UInt64>] = [:]
+    // By the first message of a chain of waits, when another sender in that chain was last heard.
+    var followedAt: [Int: Instant] = [:]
+    var starts: [Int: Int] = [:]
     var next: Int? = oldest
     while let place = next {
-      let waiting: HeldMessage = held[place]
       next = held.newer(than: place)
       all.append(place)
-      if held.place(of: waiting.awaited) == nil {
+      let start: Int = Self.chainStart(of: place, in: held, known: &starts)
+      if held.place(of: held[place].awaited) == nil {
         first.append(place)
-      } else if waiting.awaitedOrigin != waiting.origin {
-        followers[waiting.awaitedOrigin, default: []].insert(waiting.origin)
+      } else if held[start].origin != held[place].origin {
+        followedAt[start] = max(followedAt[start] ?? Instant(), heardAt(held[place].origin))
       }
-    }
-    /// Whether a sender that waits for an origin, also through others, was heard since a time.
-    func isHeard(behind origin: UInt64, since time: Instant) -> Bool {
-      var (seen, open): (Set<UInt64>, [UInt64]) = ([origin], time <= now ? [origin] : [])
-      while let last = open.popLast() {
-        for sender in followers[last] ?? [] where seen.insert(sender).inserted {
-          if heardAt(sender) >= time { return true }
-          open.append(sender)
-        }
-      }
-      return false
     }
     // Only forged messages wait for each other.
     for place in first.isEmpty ? all : first {
@@ -79,14 +77,31 @@ struct OrderPatience {
       let isKnown: Bool = !first.isEmpty && OrderKeeper.isKnown(waiting.awaited, streams)
       var end: Instant =
         !isKnown ? waiting.heldAt + timeout : isAlone ? waiting.heldAt + KeptMessages.lifetime : .never
-      if followers[waiting.origin] != nil,
-        isHeard(behind: waiting.origin, since: max(waiting.heldAt, stalledSince(waiting.awaited)) + gap)
-      {
-        // The end of a cut looks the same, until the neighbours have offered the message.
-        let since: Instant = before[waiting.origin] ?? now
-        (passedAt[waiting.origin], end) = (since, min(end, since + gap))
+      if isDenied(waiting.awaited) {
+        var sign: Sign = signs[waiting.origin] ?? before[waiting.origin] ?? Sign(deniedAt: now)
+        if let heard = followedAt[place], heard >= max(sign.deniedAt, waiting.heldAt + gap) {
+          // The end of a partition looks the same, until the neighbours have offered the message.
+          sign.heardAt = min(sign.heardAt, now)
+          end = min(end, sign.heardAt + gap)
+        }
+        signs[waiting.origin] = sign
       }
       if now >= end { held.force(place) }
     }
+  }
+
+  /// Returns the held message that a message waits for, directly or through others, and that waits for no held message itself.
+  ///
+  /// - Parameter known: The results so far, so that each wait is followed once. They also end a circle of forged messages.
+  private static func chainStart(of place: Int, in held: borrowing HoldBack, known: inout [Int: Int]) -> Int {
+    var (chain, last): ([Int], Int) = ([], place)
+    while known[last] == nil {
+      known[last] = last
+      chain.append(last)
+      last = held.place(of: held[last].awaited) ?? last
+    }
+    let start: Int = known[last] ?? last
+    for waiting in chain { known[waiting] = start }
+    return start
   }
 }

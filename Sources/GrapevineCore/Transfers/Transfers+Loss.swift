@@ -47,11 +47,8 @@ extension Transfers {
     transfer.isAwaited && lossRule.isLost(evidence(about: transfer, routes), now: now)
   }
 
-  /// Returns since when no fragment of a message has arrived; `never` while it waits for room, or a neighbour has not denied it.
-  func stalledSince(_ name: MessageName, on slots: SlotSet) -> Instant {
-    guard let transfer = transfer(name), transfer.phase == .receiving,
-      transfer.deniedAt(on: slots) != Instant()
-    else { return .never }
-    return transfer.stalledAt
+  /// Whether all neighbours have said that they cannot supply a message; false while the message waits for room.
+  func isDenied(_ name: MessageName, on slots: SlotSet) -> Bool {
+    transfer(name).map { $0.phase == .receiving && $0.deniedAt(on: slots) != Instant() } ?? false
   }
 }

@@ -140,6 +140,35 @@ struct HoleOrderTests {
     expect(reader.effects.missingContents?.first?.id.sequence == 1)
   }
 
+  @Test(arguments: [900, 20_000])
+  func `a reader that is cut off waits for a message that a former neighbour has`(length: Int) throws {
+    let (reader, answerer, asker) = (
+      try start(1) { $0.gapPatience = .seconds(1) }, try start(2), try start(3)
+    )
+    world.run(10_000)
+    world.isLost = { $0.destination == reader.endpoint && $0.bytes.count > 500 }
+    try world.send(2, of: [length, 20], from: asker, every: 100, order: .causal)
+    try world.send(4, of: [30], from: answerer, every: 500, order: .causal)
+    world.isolate(reader)
+    world.run(30_000)
+    world.isLost = { _ in false }
+    world.run(25_000)
+    #expect(
+      reader.deliveries.map(\.payload.count) == [length, 20, 30, 30, 30, 30] && reader.orderGaps.isEmpty)
+  }
+
+  @Test func `a member that has passed one hole releases no message behind another`() throws {
+    let (reader, hasty, dead) = (try start(1), try start(2) { $0.order.patience = .seconds(1) }, try start(3))
+    for member in [reader, hasty] { try Array("a".utf8).withUnsafeBytes { try member.node.subscribe($0) } }
+    world.run(10_000)
+    world.isLost = { $0.source == dead.endpoint && $0.bytes.count > 500 }
+    try world.send(2, of: [900, 20], from: dead, every: 20, order: .causal)
+    try world.send(2, of: [900, 25], from: dead, every: 20, topic: "a", order: .fifo)
+    world.isolate(dead)
+    #expect(try longestDelay(from: hasty, to: reader, seconds: 40) <= 15)
+    #expect(reader.deliveries.filter { $0.origin == dead.id.value }.map(\.payload.count) == [20])
+  }
+
   @Test func `a lone survivor goes on when nobody can keep the message any more`() throws {
     let reader = try start(1)
     try leaveHole(900, from: try start(2))

@@ -54,15 +54,12 @@ extension Broadcasts {
       << CoarseTime.shift
   }
 
-  /// Returns since when an origin's floor stands still; `never` until all neighbours have denied the next message.
-  func stalledSince(_ origin: UInt64, _ links: borrowing Links) -> Instant {
-    guard let place = streams.place(of: origin, .reliable) else { return Instant() }
-    guard recovery[place].isIncomplete else { return streams[place].lastActive }
+  /// Whether no neighbour has announced an origin's next message, or all have said that they lack it.
+  func isDenied(_ origin: UInt64, _ links: borrowing Links) -> Bool {
+    guard let place = streams.place(of: origin, .reliable), recovery[place].isIncomplete else { return true }
     let supply: Recovery.Supply = recovery.supply(of: place, store, streams, links)
-    let isDenied: Bool =
-      supply.holders.isEmpty
+    return supply.holders.isEmpty
       && recovery.unanswered(about: place, since: Instant(), supply, streams, links).isEmpty
-    return isDenied ? recovery[place].missingSince : .never
   }
 
   /// Records why a large message is lost.
