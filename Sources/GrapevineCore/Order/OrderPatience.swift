@@ -8,13 +8,13 @@
 // - This node has no neighbour to ask. Order waits as long as others keep messages.
 // - Another sender has gone on without the missing message, and its own messages wait for those behind the hole. Members with a
 //   timeout do that, and so do a new run and a member without the topic of a large message. The sign of this case is that the sender
-//   is still heard after all neighbours have denied the missing message.
+//   is still heard after the neighbours have said that they cannot fill the hole.
 
 /// Decides which held messages go on without their dependencies.
 struct OrderPatience {
-  /// The evidence that another sender has gone on without an origin's missing message.
+  /// The evidence that another sender has gone on without a missing message.
   private struct Sign {
-    /// Since when all reviews have found that no neighbour has the message.
+    /// Since when all reviews have found the message denied; see `endWaits`.
     let deniedAt: Instant
     /// When a review first found that the other sender was heard after that.
     var heardAt: Instant = .never
@@ -25,8 +25,8 @@ struct OrderPatience {
   private let timeout: Nanoseconds
   private let gap: Nanoseconds
   private var reviewAt = Instant()
-  /// By origin.
-  private var signs: [UInt64: Sign] = [:]
+  /// By missing message.
+  private var signs: [MessageID: Sign] = [:]
 
   init(_ configuration: Configuration) {
     let rule = LossRule(configuration)
@@ -45,30 +45,32 @@ struct OrderPatience {
   ///
   /// - Parameters:
   ///   - heardAt: Returns when a sender's last message arrived, or the last frame of its link.
-  ///   - isDenied: Returns whether a message's sender is gone, and all neighbours have said that they lack the message.
+  ///   - isDenied: Returns whether a message's sender is gone, and no neighbour has or expects that sender's first missing message.
   mutating func endWaits(
     in held: inout HoldBack, _ streams: borrowing StreamTable, isAlone: Bool, now: Instant,
     heardAt: (UInt64) -> Instant, isDenied: (MessageName) -> Bool
   ) {
     guard let oldest = held.oldest else { return }
     guard followsRecovery else { return held.force(oldest) }
-    let before: [UInt64: Sign] = held[oldest].heldAt < reviewAt ? signs : [:]
+    let before: [MessageID: Sign] = held[oldest].heldAt < reviewAt ? signs : [:]
     signs = [:]
     // Chosen here: a review reads all held messages, and is late by a small part of the shortest wait.
     reviewAt = now + max(1, gap / 5)
     var (all, first): ([Int], [Int]) = ([], [])
-    // By the first message of a chain of waits, when another sender in that chain was last heard.
-    var followedAt: [Int: Instant] = [:]
+    // By origin, the last of its messages in `first` that other senders wait for, and when one of them was last heard. The origin's
+    // earlier messages must be delivered before that one.
+    var followed: [UInt64: (through: UInt64, heardAt: Instant)] = [:]
     var starts: [Int: Int] = [:]
     var next: Int? = oldest
     while let place = next {
       next = held.newer(than: place)
       all.append(place)
-      let start: Int = Self.chainStart(of: place, in: held, known: &starts)
+      let start: MessageName = held[Self.chainStart(of: place, in: held, known: &starts)].name
       if held.place(of: held[place].awaited) == nil {
         first.append(place)
-      } else if held[start].origin != held[place].origin {
-        followedAt[start] = max(followedAt[start] ?? Instant(), heardAt(held[place].origin))
+      } else if start.origin != held[place].origin {
+        let (through, heard): (UInt64, Instant) = followed[start.origin] ?? (0, Instant())
+        followed[start.origin] = (max(through, start.sequence), max(heard, heardAt(held[place].origin)))
       }
     }
     // Only forged messages wait for each other.
@@ -78,13 +80,16 @@ struct OrderPatience {
       var end: Instant =
         !isKnown ? waiting.heldAt + timeout : isAlone ? waiting.heldAt + KeptMessages.lifetime : .never
       if isDenied(waiting.awaited) {
-        var sign: Sign = signs[waiting.origin] ?? before[waiting.origin] ?? Sign(deniedAt: now)
-        if let heard = followedAt[place], heard >= max(sign.deniedAt, waiting.heldAt + gap) {
+        let missing = MessageID(origin: MemberID(waiting.awaitedOrigin), sequence: waiting.awaited.sequence)
+        var sign: Sign = signs[missing] ?? before[missing] ?? Sign(deniedAt: now)
+        if let follower = followed[waiting.origin], waiting.sequence <= follower.through,
+          follower.heardAt >= max(sign.deniedAt, waiting.heldAt + gap)
+        {
           // The end of a partition looks the same, until the neighbours have offered the message.
           sign.heardAt = min(sign.heardAt, now)
           end = min(end, sign.heardAt + gap)
         }
-        signs[waiting.origin] = sign
+        signs[missing] = sign
       }
       if now >= end { held.force(place) }
     }

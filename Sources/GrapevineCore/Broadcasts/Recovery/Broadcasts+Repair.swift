@@ -54,7 +54,7 @@ extension Broadcasts {
       << CoarseTime.shift
   }
 
-  /// Whether no neighbour has announced an origin's next message, or all have said that they lack it.
+  /// Whether no neighbour is left that may supply an origin's first missing message.
   func isDenied(_ origin: UInt64, _ links: borrowing Links) -> Bool {
     guard let place = streams.place(of: origin, .reliable), recovery[place].isIncomplete else { return true }
     let supply: Recovery.Supply = recovery.supply(of: place, store, streams, links)
