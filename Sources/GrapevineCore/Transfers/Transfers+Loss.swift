@@ -31,15 +31,15 @@ extension Transfers {
     let isEvicted: Bool = isPassed && transfer.isEvicted
     let isHistory: Bool = transfer.announcement?.arrival.traits.contains(.history) == true
     let stalledAt: Instant = isEvicted ? transfer.lastNew : transfer.stalledAt
+    // A neighbour is asked as soon as its link forms.
+    let newestLinkAt: Instant = (routes.up - transfer.gone).reduce(Instant()) { max($0, routes.upSince($1)) }
     return LossEvidence(
       isLarge: true, sender: transfer.search.sender, isLinked: !routes.up.isEmpty,
-      linkedSince: routes.linkedSince,
-      newestLinkAt: (routes.up - transfer.gone).reduce(Instant()) { max($0, routes.upSince($1)) },
-      stalledAt: stalledAt,
+      linkedSince: routes.linkedSince, newestLinkAt: newestLinkAt, stalledAt: stalledAt,
       offeredAt: isOffered ? .never : isEvicted ? transfer.sentAt.latest(at: transfer.startedAt) : stalledAt,
       isPassed: isPassed, isEvicted: isEvicted,
       isOverdue: isEvicted && isHistory, isBlocking: isEvicted && !waiting.isEmpty,
-      deniedAt: transfer.deniedAt(on: routes.up))
+      deniedAt: transfer.deniedAt(on: routes.up), polledSince: newestLinkAt)
   }
 
   /// Returns whether an announced message is lost.
@@ -47,7 +47,7 @@ extension Transfers {
     transfer.isAwaited && lossRule.isLost(evidence(about: transfer, routes), now: now)
   }
 
-  /// Whether all neighbours have said that they cannot supply a message; false while the message waits for room.
+  /// Whether no neighbour is left that may supply a message; false while the message waits for room.
   func isDenied(_ name: MessageName, on slots: SlotSet) -> Bool {
     transfer(name).map { $0.phase == .receiving && $0.deniedAt(on: slots) != Instant() } ?? false
   }

@@ -165,8 +165,50 @@ struct HoleOrderTests {
     try world.send(2, of: [900, 20], from: dead, every: 20, order: .causal)
     try world.send(2, of: [900, 25], from: dead, every: 20, topic: "a", order: .fifo)
     world.isolate(dead)
-    #expect(try longestDelay(from: hasty, to: reader, seconds: 40) <= 15)
+    #expect(try longestDelay(from: hasty, to: reader, seconds: 40) <= 12)
     #expect(reader.deliveries.filter { $0.origin == dead.id.value }.map(\.payload.count) == [20])
+  }
+
+  @Test func `messages behind several holes keep their order when a member has passed them all`() throws {
+    let (reader, hasty, dead) = (try start(1), try start(2) { $0.order.patience = .seconds(1) }, try start(3))
+    world.run(10_000)
+    world.isLost = { $0.source == dead.endpoint && $0.bytes.count > 500 }
+    try world.send(7, of: [10, 900, 20, 900, 21, 900, 22], from: dead, every: 20, order: .causal)
+    world.isolate(dead)
+    world.run(2_000)
+    #expect(try longestDelay(from: hasty, to: reader, seconds: 40) <= 11)
+    #expect(reader.deliveries.filter { $0.origin == dead.id.value }.map(\.payload.count) == [10, 20, 21, 22])
+  }
+
+  @Test func `a new neighbour may answer about a large message whose wait ended long ago`() throws {
+    let (reader, holder, other) = (try start(1), try start(2), try start(3))
+    let sender = try start(4) { $0.keptBytes = nil }
+    world.run(10_000)
+    world.isLost = {
+      [$0.source, $0.destination].contains(reader.endpoint)
+        || $0.destination == other.endpoint && $0.bytes.count > 500
+    }
+    try world.send(1, of: [500_000], from: sender, every: 6_000, order: .fifo)
+    // The reader learns of the message late, from a member that has only its announcement. The sender drops the content meanwhile.
+    let side = [reader.endpoint, other.endpoint]
+    world.isLost = { side.contains($0.source) != side.contains($0.destination) }
+    world.run(70_000)
+    try #require(reader.node.heldBackCount == 1 && reader.gaps.isEmpty)
+    for next in [holder, sender] {
+      // The holder's link forms first, but the sender answers first.
+      let open = [reader, holder, next].map(\.endpoint)
+      world.isLost = {
+        $0.source == holder.endpoint && reader.node.links.slot(ofMember: holder.id.value) != nil
+          || side.contains($0.source) != side.contains($0.destination)
+            && !(open.contains($0.source) && open.contains($0.destination))
+      }
+      world.join(reader, [next.endpoint])
+      try #require(world.run(5_000) { reader.node.links.slot(ofMember: next.id.value) != nil })
+    }
+    world.run(500)
+    world.isLost = { _ in false }
+    world.run(10_000)
+    #expect(reader.deliveries.map(\.payload.count) == [500_000] && reader.gaps.isEmpty)
   }
 
   @Test func `a lone survivor goes on when nobody can keep the message any more`() throws {
