@@ -181,24 +181,26 @@ struct HoleOrderTests {
   }
 
   @Test func `a new neighbour may answer about a large message whose wait ended long ago`() throws {
-    let (reader, holder, other) = (try start(1), try start(2), try start(3))
-    let sender = try start(4) { $0.keptBytes = nil }
+    let (reader, holder, other, sender) = (try start(1), try start(2), try start(3), try start(4))
+    let evictor = try start(5) { $0.keptBytes = nil }
     world.run(10_000)
     world.isLost = {
       [$0.source, $0.destination].contains(reader.endpoint)
         || $0.destination == other.endpoint && $0.bytes.count > 500
     }
-    try world.send(1, of: [500_000], from: sender, every: 6_000, order: .fifo)
-    // The reader learns of the message late, from a member that has only its announcement. The sender drops the content meanwhile.
+    try world.send(1, of: [500_500], from: sender, every: 6_000, order: .fifo)
+    // The sender stays away, because its return would begin the wait anew.
+    world.crash(sender)
+    // The reader learns of the message late, from a member that has only its announcement. The evictor drops the content meanwhile.
     let side = [reader.endpoint, other.endpoint]
     world.isLost = { side.contains($0.source) != side.contains($0.destination) }
     world.run(70_000)
     try #require(reader.node.heldBackCount == 1 && reader.gaps.isEmpty)
-    for next in [holder, sender] {
-      // The holder's link forms first, but the sender answers first.
+    for next in [holder, evictor] {
+      // The holder's link forms first, but the evictor answers first.
       let open = [reader, holder, next].map(\.endpoint)
       world.isLost = {
-        $0.source == holder.endpoint && reader.node.links.slot(ofMember: holder.id.value) != nil
+        $0.source == holder.endpoint && $0.bytes.first == Frame.link
           || side.contains($0.source) != side.contains($0.destination)
             && !(open.contains($0.source) && open.contains($0.destination))
       }
@@ -208,7 +210,7 @@ struct HoleOrderTests {
     world.run(500)
     world.isLost = { _ in false }
     world.run(10_000)
-    #expect(reader.deliveries.map(\.payload.count) == [500_000] && reader.gaps.isEmpty)
+    #expect(reader.deliveries.map(\.payload.count) == [500_500] && reader.gaps.isEmpty)
   }
 
   @Test func `a lone survivor goes on when nobody can keep the message any more`() throws {
