@@ -42,10 +42,11 @@ extension Transfers {
   }
 
   /// Returns when the current measurement of the parent's rate ends. It lasts 250 ms, or eight round trips if a congestion window needs
-  /// longer to grow. The round trips exclude queueing, which is worst on the slow links that are to be found.
+  /// longer to grow. The round trips exclude queueing, which is worst on the slow links that are to be found. A receiver's path can
+  /// mistake a queue that the parent fills for a longer route, so recent route changes are excluded too.
   func sampleEnd(of transfer: Transfer, _ routes: Routes) -> Instant {
     guard let parent = transfer.parent, let sample = transfer.search.sample else { return .never }
-    return sample.at + max(250_000_000, 8 * routes.path(parent).roundTrip.least)
+    return sample.at + max(250_000_000, 8 * routes.path(parent).roundTrip.formerLeast)
   }
 
   /// Ends a measurement of the parent's rate. If the rest of the message would take over eight times as long, turns to a neighbour
@@ -79,6 +80,8 @@ extension Transfers {
     oweStop(transfer, parent, routes, now: now)
     transfer.turn(to: faster)
     transfer.search.isSwitching = true
+    // The last request went to the old parent, and its long timeout would make the new parent seem stalled.
+    transfer.askAt = now
   }
 
   /// Asks a neighbour for all that is missing up to `end`.

@@ -18,14 +18,20 @@ struct TransferSourceTests {
     }
   }
 
-  /// Runs until a condition holds, while datagrams to a member pass a link with a rate and a queue of 100 ms.
-  private func run(_ milliseconds: UInt64, to member: Member, rate: UInt64, until isDone: () -> Bool) -> Bool
-  {
+  /// Runs until a condition holds, while datagrams to a member pass a link with a rate and a queue.
+  ///
+  /// - Parameter source: The only sender whose datagrams use that link; nil for all senders.
+  private func run(
+    _ milliseconds: UInt64, from source: Endpoint? = nil, to member: Member, rate: UInt64,
+    queueMilliseconds: UInt64 = 100, until isDone: () -> Bool
+  ) -> Bool {
     var queue: [(leavesAt: Instant, packet: Packet)] = []
     world.isLost = { [unowned world] packet in
-      guard packet.destination == member.endpoint else { return false }
+      guard packet.destination == member.endpoint, packet.source == source ?? packet.source else {
+        return false
+      }
       let start = max(queue.last?.leavesAt ?? world.now, world.now)
-      if start < world.now + 100 * World.millisecond {
+      if start < world.now + queueMilliseconds * World.millisecond {
         queue.append((start + UInt64(packet.bytes.count) * World.second / rate, packet))
       }
       return true
@@ -39,6 +45,18 @@ struct TransferSourceTests {
     }
   }
 
+  /// Broadcasts three large messages from the first member, and returns the member that sent the last one to a reader.
+  private func findParent(of reader: Member, among members: [Member], sending bytes: [UInt8]) throws -> Member
+  {
+    for _ in 0..<3 {
+      world.sent.removeAll()
+      try world.broadcast(large: bytes, from: members[0])
+      world.run(2_000)
+    }
+    let last = world.sent.last { $0.destination == reader.endpoint && $0.bytes.count > 1_000 }
+    return try #require(members.first { $0.endpoint == last?.source })
+  }
+
   /// Whether a datagram has a control message about a large message of a sender.
   private func has(_ kind: UInt8, of sender: Member, in packet: Packet) -> Bool {
     let start = [kind] + withUnsafeBytes(of: sender.node.identity.value.bigEndian) { Array($0) }
@@ -50,13 +68,8 @@ struct TransferSourceTests {
   func `a large message leaves a slow parent for a neighbour that has all of it`(lost: UInt8?) throws {
     let members = try world.cluster(4, configuration: World.roomy)
     let (reader, bytes) = (members[3], World.bytes(1_000_000))
-    for _ in 0..<3 {
-      world.sent.removeAll()
-      try world.broadcast(large: bytes, from: members[0])
-      world.run(2_000)
-    }
-    let parent = try #require(world.sent.last { $0.destination == reader.endpoint && $0.bytes.count > 1_000 })
-    limit(bytesPerSecond: 100_000) { $0.source == parent.source && $0.destination == reader.endpoint }
+    let parent = try findParent(of: reader, among: members, sending: bytes)
+    limit(bytesPerSecond: 100_000) { $0.source == parent.endpoint && $0.destination == reader.endpoint }
     let isOverRate = world.isLost
     for count in 4...6 {
       let begun = world.now
@@ -76,6 +89,31 @@ struct TransferSourceTests {
       #expect(world.run(2_000) { reader.deliveries.count == count })
       world.run(2_000)
     }
+  }
+
+  /// - Parameter seemsLonger: Whether the reader measures the full queue twice in a row, and takes it for a longer route.
+  @Test(arguments: [false, true])
+  func `a large message leaves a slow parent behind a deep queue`(seemsLonger: Bool) throws {
+    let members = try world.cluster(4, configuration: World.roomy)
+    let (reader, bytes) = (members[3], World.bytes(2_000_000))
+    let parent = try findParent(of: reader, among: members, sending: bytes)
+    let link = reader.node.links.slot(ofMember: parent.id.value)
+    let slot = try #require(link)
+    var (begun, sent, delays) = (world.now, 0, [UInt64]())
+    let isDone = run(30_000, from: parent.endpoint, to: reader, rate: 250_000, queueMilliseconds: 200) {
+      let elapsed = world.now.since(begun) / World.millisecond
+      if seemsLonger, sent > 0, elapsed == 200 {
+        for _ in 1...2 { reader.node.links[slot].path.measure(300 * World.millisecond, now: world.now) }
+      }
+      if reader.deliveries.count > 3 + delays.count { delays.append(elapsed) }
+      if delays.count == sent, elapsed > 2_600 {
+        (begun, sent) = (world.now, sent + 1)
+        #expect(throws: Never.self) { try world.broadcast(large: bytes, from: members[0]) }
+      }
+      return delays.count == 4
+    }
+    // The parent would need eight seconds, and each return to it costs half a second.
+    #expect(isDone && delays.allSatisfy { $0 < 1_000 }, "\(delays) ms")
   }
 
   @Test func `a member whose own link is slow receives a large message about once`() throws {
