@@ -100,7 +100,6 @@ def new_disk(cluster, server):
 def reader_restart(cluster, server):
     server.oracle.will_stop(server.name, keeps_agent=True)
     server.permit("earlier", "earlier-gap-after-listener-restart", "listen", loss="lost-in-earlier-gap")
-    server.permit("undated", "undated-after-swift-restart", "Swift plain", "Swift news")
     server.stop_readers()
     server.end(["python"], signal.SIGKILL)
     reached = [server, *cluster.bystanders()]

@@ -16,15 +16,11 @@ EXCEPTIONS: dict[str, str] = {
     "earlier-gap-after-agent-start": "A listener that connects to a new agent receives the gap `earlier`.",
     "earlier-gap-after-listener-restart": "A listener that resumes receives the gap `earlier`.",
     "undated-after-agent-start": "The readers of a server that starts receive the loss `undated`.",
-    "undated-after-swift-restart": "The readers of a restarted Swift program receive the loss `undated`.",
     "subscribed-late-warning": "A Swift program that subscribes after joining is warned.",
     "gap-after-kill": "Readers receive a gap after a sender was killed.",
-    "overtaken-after-kill": "Readers receive the loss `overtaken` after a sender was killed.",
     "closed-after-kill": "A Redis subscriber is disconnected if it was connected when a sender was killed.",
     # Missing messages.
     "lost-with-killed-sender": "A message that only its killed sender had is lost, perhaps without a sign.",
-    "lost-in-flight-at-kill": "A message that was still spreading when its sender was killed becomes a gap.",
-    "lost-in-restart-gap": "The gap `restart` stands for a message that was sent before the agent exited.",
     "lost-in-earlier-gap": "The gap `earlier` stands for a message that was sent before it.",
     "lost-before-late-subscription": "The warning `subscribedLate` stands for a message from the downtime.",
     "lost-during-warm-up": "A Swift program misses a message between its start and its late subscription.",
@@ -33,25 +29,17 @@ EXCEPTIONS: dict[str, str] = {
     "marked-duplicate": "A message that was handled at most 5 s before a stop comes again, with its mark.",
     "in-flight-at-start": "A message from at most 5 s before a reader began is not marked as history.",
     "queued-during-pause": "An older message is not marked as history, since its sender was paused.",
-    # Order.
-    "disorder-after-sign": "An ordered message comes after a later one, which a sign of loss preceded.",
-    "disorder-before-subscription": "A message from before the reader was in place comes out of order.",
-    "disorder-across-restart": "A sender that was killed or has no --data overtakes its previous process.",
     # Delay.
     "delay-within-limit": "A message between healthy servers takes between 5 and 25 s.",
     "delay-while-away": "A message takes over 25 s, since its sender or its reader was away.",
     "delay-behind-backlog": "A message takes over 25 s after a return, within the limit for the backlog.",
-    "delay-after-kill": "A message takes over 25 s, since its sender was killed while it was spreading.",
     # First ready answers.
     "ready-without-failed-member": "A first answer lacks a member that counts as failed, or its tuples.",
-    "ready-near-failure": "The same, at most 1.5 s before the failure or after the member's return.",
     "ready-without-restarting-server": "A first answer lacks programs that another server is restarting.",
     # Checks that are skipped.
     "released-agent": "A verdict skips a server that runs a released agent.",
     "no-traffic-in-stop-of-all": "Nothing is published while all servers stop, if one has no --data.",
     "no-readiness-check-in-stop-of-all": "After all servers stopped, a ready map may lack stored tuples.",
-    "empty-command-input": "A command that outlives its killed agent finds its input empty.",
-    "backlog-cut-short": "A backlog is smaller than planned, since sending it took over 90 s.",
 }
 
 

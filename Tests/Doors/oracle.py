@@ -9,7 +9,8 @@
 4. What was confirmed is done.
 5. A sign of loss needs a cause, and excuses only what that cause can have lost. A deploy, a cut, a pause
    and a backlog within the budget are no cause at a member that keeps running.
-6. Ordered messages come in their order, or a sign of loss comes first.
+6. Ordered messages come in their order, also across their sender's restarts. The manual lists rare cases of
+   disorder (Docs/faults.md), but the events here cause none of them.
 7. Messages between two healthy servers do not wait for a third.
 8. A held tuple is in the map while its program runs, and ends with that program.
 9. A server that returns catches up in at most three times the time that its link needs for the backlog,
@@ -36,19 +37,16 @@ LONGEST_DELAY = 25
 CATCH_UP_FACTOR = 3
 # Chosen here: the seconds in which members form their links again after a partition.
 LINKING = 10
-# Chosen here: members declare a failure at slightly different times. The shortest suspicion lasts 4 s.
-FAILURE_SPREAD = 1.5
-OUT_OF_ORDER = "messages came after later ones, without a sign"
+OUT_OF_ORDER = "messages came after later ones"
 DELAYED = f"messages between healthy servers took over {LONGEST_DELAY} s"
 SLOW_CATCH_UP = f"messages came late after a return, beyond {CATCH_UP_FACTOR} times what the link needs"
 
 
 @dataclass(eq=False)
 class Run:
-    """An agent from its start to its end. Runs with the same `series` keep one order."""
+    """An agent from its start to its end."""
 
     server: str
-    series: object = field(default_factory=object)
     # A kill may have lost what it has sent since this time, and what was still on its way then.
     unsafe_from: float = math.inf
     on_their_way: Collection[int] = ()
@@ -191,27 +189,20 @@ class Oracle:
 
     def judge_first_answers(self) -> None:
         for at, server, member, text in self.omissions:
-            distance = min(
-                (max(each.start - at, at - each.end) for each in self.failures if each.member == member),
-                default=math.inf)
-            if distance > FAILURE_SPREAD:
-                self.report(server, text)
+            if any(each.member == member and each.start <= at <= each.end for each in self.failures):
+                self.count(server, "ready-without-failed-member")
             else:
-                self.count(server, "ready-near-failure" if distance > 0 else "ready-without-failed-member")
+                self.report(server, text)
         self.omissions, self.failures = [], []
 
     def will_kill(self, run: Run, survivors: "Collection[Reader]", lasts_until: float = 0) -> None:
         """Permits signs for what survivors lack of a run. They close no later subscriber (Docs/redis.md)."""
-        def can_lose(message: Message) -> bool:
-            return message.run is run and message.is_unsafe
-
         run.unsafe_from = self.now()
         run.on_their_way = {message.number for reader in survivors for message in reader.lacks(math.inf)}
-        gaps = {"lost": "gap-after-kill", "overtaken": "overtaken-after-kill"}
         self.causes += [
-            Cause(gaps, "lost-in-flight-at-kill", can_lose, lasts_until=lasts_until),
-            Cause({"closed": "closed-after-kill"}, "lost-in-flight-at-kill", can_lose,
-                  lambda reader: reader.born < run.ended + ON_ITS_WAY, lasts_until)]
+            Cause({"lost": "gap-after-kill"}, lasts_until=lasts_until),
+            Cause({"closed": "closed-after-kill"}, lasts_until=lasts_until,
+                  reaches=lambda reader: reader.born < run.ended + ON_ITS_WAY)]
 
     def will_resume(self, run: Run, paused_at: float) -> None:
         """Dates the messages anew that a paused agent may only have queued: no other server has them."""
@@ -246,11 +237,9 @@ class Reader:
         self.owed_from, self.signed_at = math.inf, -math.inf
         # The time of the last sign for each cause.
         self.excuses: dict[Cause, float] = {}
-        # The highest number of each series, and questions whose answer has come; with `signed_at` then.
-        self.highest: dict[object, list[tuple[int, float]]] = {}
-        self.passed: dict[Message, float] = {}
-        # The highest number of each server, in all its series.
-        self.newest: dict[str, int] = {}
+        # The highest number among each server's ordered messages, and questions whose answer has come.
+        self.highest: dict[str, int] = {}
+        self.passed: set[Message] = set()
 
     def count(self, *exceptions: str) -> None:
         self.oracle.count(self.server, *exceptions)
@@ -292,23 +281,12 @@ class Reader:
         return self.born - (message.answered if counts_pause else max(message.answered, message.resumed))
 
     def check_order(self, message: Message) -> None:
-        steps = self.highest.setdefault(message.run.series, [])
-        signed_at = self.passed.pop(message, math.inf)
-        if steps and steps[-1][0] > message.number:
-            signed_at = min(signed_at, next(at for number, at in steps if number > message.number))
-        elif steps and steps[-1][1] == self.signed_at:
-            steps[-1] = message.number, self.signed_at
-        else:
-            steps.append((message.number, self.signed_at))
-        newest = self.newest[message.run.server] = max(self.newest.get(message.run.server, 0), message.number)
-        if max(signed_at, self.owed_from) < message.sent:
+        sender = message.run.server
+        self.highest[sender] = max(self.highest.get(sender, 0), message.number)
+        if self.highest[sender] > message.number or message in self.passed:
             self.wrong[OUT_OF_ORDER].append(message.number)
-        elif signed_at < math.inf:
-            self.count("disorder-after-sign" if signed_at >= message.sent else "disorder-before-subscription")
-        elif newest > message.number:
-            self.count("disorder-across-restart")
         if message.question and message.question.number not in self.seen:
-            self.passed.setdefault(message.question, self.signed_at)
+            self.passed.add(message.question)
 
     def check_delay(self, message: Message) -> None:
         now, since = self.oracle.now(), self.oracle.healthy_since
@@ -323,8 +301,6 @@ class Reader:
                 self.count("delay-within-limit")
         elif now <= deadline:
             self.count("delay-behind-backlog")
-        elif message.is_unsafe:
-            self.count("delay-after-kill")
         else:
             self.wrong[SLOW_CATCH_UP if message.sent < deadline else DELAYED].append(message.number)
 

@@ -151,11 +151,9 @@ class Server:
             self.permit("stopped", "commands-dropped-at-stop", "--on message")
         self.end(["agent", "swift"], number)
         self.run.ended = now()
-        self.permit("restart", "restart-gap", *LISTENERS, loss="lost-in-restart-gap", before=self.run.ended)
+        self.permit("restart", "restart-gap", *LISTENERS)
         self.stop_readers()
-        # Other runs follow only the messages that neighbours have announced in time (Docs/messages.md).
-        is_linked = self.kind.has_data and number == signal.SIGTERM and self.is_judged
-        self.run = Run(self.name, self.run.series) if is_linked else Run(self.name)
+        self.run = Run(self.name)
 
     # The agent.
 
@@ -223,7 +221,7 @@ class Server:
                 if words and words[0].isdigit():
                     reader.take(int(words[0]), *words[1:])
                 else:
-                    reader.count("empty-command-input")
+                    self.report("--on message: a command ran without its message as input")
 
     def applied(self):
         with contextlib.suppress(FileNotFoundError):

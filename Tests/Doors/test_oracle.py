@@ -64,25 +64,25 @@ class Verdicts(unittest.TestCase):
         self.expect(OUT_OF_ORDER)
 
     def test_a_new_run_must_follow_the_old_one(self) -> None:
-        self.take(*reversed([self.send(self.one), self.send(Run("one", self.one.series))]))
+        self.take(*reversed([self.send(self.one), self.send(Run("one"))]))
         self.expect(OUT_OF_ORDER)
 
-    def test_a_sign_excuses_disorder_only_if_it_comes_first(self) -> None:
+    def test_a_sign_excuses_no_disorder(self) -> None:
         first, second, third, fourth = (self.send(self.one) for _ in range(4))
         self.oracle.will_kill(self.one, [self.survivor])
         self.take(second)
         self.reader.lose("lost")
         self.take(fourth, third, first)
-        self.expect(f"1 {OUT_OF_ORDER}, such as [{first}]")
+        self.expect(f"2 {OUT_OF_ORDER}, such as [{third}, {first}]")
 
-    def test_a_kill_excuses_only_what_survivors_lack_of_its_run(self) -> None:
+    def test_a_kill_excuses_no_message_that_another_server_has_received(self) -> None:
         self.survivor.take(early := self.send(self.one))
-        _, healthy = self.send(self.one), self.send(self.other)
+        spreading, _ = self.send(self.one), self.send(self.other)
         self.oracle.will_kill(self.one, [self.survivor])
-        restarted = self.send(Run("one"))
+        self.send(Run("one"))
         self.reader.lose("lost")
-        self.expect(f"3 messages were lost without a sign that stands for them, "
-                    f"such as {[early, healthy, restarted]}")
+        self.expect(f"4 messages were lost without a sign that stands for them, "
+                    f"such as [{early}, {spreading}")
 
     def test_a_cause_excuses_nothing_without_a_later_sign(self) -> None:
         self.oracle.will_kill(self.one, [self.survivor])
@@ -180,7 +180,6 @@ class Verdicts(unittest.TestCase):
         self.expect("lacks one", "lacks k-held")
 
     def test_a_paused_server_is_excused_only_while_it_counts_as_failed(self) -> None:
-        """Members learn of a failure, and of the return, at different times."""
         self.oracle.known = {"paused": {"members": {"paused"}}}
         self.oracle.set_health("paused", False)
         for server, status in (
@@ -191,8 +190,9 @@ class Verdicts(unittest.TestCase):
             self.time += 1
             self.oracle.take_status("other", "paused", status)
             self.time += 1
-        self.expect("early: members: the first ready answer lacks paused", "late: members")
-        self.expect_exceptions({"ready-near-failure": 2, "ready-without-failed-member": 1})
+        self.expect(
+            "early: members: the first ready answer lacks paused", "just before: ", "just after: ", "late: ")
+        self.expect_exceptions({"ready-without-failed-member": 1})
 
     # Catching up.
 
@@ -271,13 +271,11 @@ class Verdicts(unittest.TestCase):
     def test_a_kill_counts_its_signs_and_each_lost_message_once(self) -> None:
         """No protocol can deliver a message of which the only copy was in a killed process."""
         self.oracle.messages[self.send(self.one)].has_spread = False
-        self.send(self.one)
         self.oracle.will_kill(self.one, [self.survivor])
         self.reader.lose("lost")
         self.expect()
         self.expect()
-        self.expect_exceptions(
-            {"gap-after-kill": 1, "lost-with-killed-sender": 1, "lost-in-flight-at-kill": 1})
+        self.expect_exceptions({"gap-after-kill": 1, "lost-with-killed-sender": 1})
 
     def test_a_message_that_waited_in_a_paused_agent_is_new_for_a_later_member(self) -> None:
         """No other member can know the message before its sender resumes."""

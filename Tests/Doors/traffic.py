@@ -103,9 +103,8 @@ def flood(server: Server, topic: str, lengths: Iterator[int], total: int, reader
     while sent < total:
         last, sent = next(bursts)
         previous.append(last)
-        if not holds(have_kept_up, end - now()) or now() > end:
-            server.oracle.count("all", "backlog-cut-short")
-            break
+        is_timely = holds(have_kept_up, end - now()) and now() <= end
+        assert is_timely, f"a flood took over {FLOOD_SECONDS} s: a reader stalls, or the machine is busy"
     return sent
 
 
