@@ -2,7 +2,7 @@
 //
 // A message is held back until all its dependencies are received or abandoned, and none of them is held back
 // itself. The table of streams records which messages were received, so nothing is stored per topic or
-// sender. Every wait ends: messages that repair abandons count as received. When `OrderPatience` ends or the buffer is full, a
+// sender. Every wait ends: messages that repair abandons count as received. When `LossRule` ends the wait or the buffer is full, a
 // message is released with an event that names the missing ones.
 //
 // Ordered messages of topics without a subscription are held back too, without their bodies: they order the

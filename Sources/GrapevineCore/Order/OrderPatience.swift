@@ -1,16 +1,11 @@
-// How long held messages wait.
+// Collects the evidence about held messages, from which `LossRule` decides whether they wait any longer.
 //
-// Without a budget of kept messages, or with a patience that the program has set, every wait has that timeout. Otherwise a held
-// message waits until the missing message arrives, or `LossRule` declares it lost. In three cases it is delivered before that, and
-// the missing message is still delivered if it arrives later:
-//
-// - No neighbour has announced the missing message. Order waits as long as recovery would.
-// - This node has no neighbour to ask. Order waits as long as others keep messages.
-// - Another sender has gone on without the missing message, and its own messages wait for those behind the hole. Members with a
-//   timeout do that, and so do a new run and a member without the topic of a large message. The sign of this case is that the sender
-//   is still heard after the neighbours have said that they cannot fill the hole.
+// A held message normally waits until the missing message arrives or is lost. The hardest evidence to find is that another sender has
+// gone on without the missing message, so that its own messages wait for those behind the hole. Members with a timeout do that, and so
+// do a new run and a member without the topic of a large message. The sign is that the sender is still heard after the neighbours have
+// said that they cannot fill the hole.
 
-/// Decides which held messages go on without their dependencies.
+/// Reviews the held messages, and releases those whose wait is over.
 struct OrderPatience {
   /// The evidence that another sender has gone on without a missing message.
   private struct Sign {
@@ -20,25 +15,20 @@ struct OrderPatience {
     var heardAt: Instant = .never
   }
 
-  /// Whether the wait for a known message has no timeout here.
-  let followsRecovery: Bool
-  private let timeout: Nanoseconds
-  private let gap: Nanoseconds
+  private let rule: LossRule
   private var reviewAt = Instant()
   /// By missing message.
   private var signs: [MessageID: Sign] = [:]
 
-  init(_ configuration: Configuration) {
-    let rule = LossRule(configuration)
-    followsRecovery = configuration.keptBytes != nil && !configuration.order.isPatienceSet
-    (timeout, gap) = (
-      followsRecovery ? rule.longWait : configuration.order.patience.asNanoseconds, rule.shortWait
-    )
-  }
+  init(_ configuration: Configuration) { rule = LossRule(configuration) }
+
+  /// Whether the wait for a known message has no timeout here.
+  var followsRecovery: Bool { rule.orderTimeout == nil }
 
   /// Returns when `endWaits` is due, from the arrival of the oldest held message.
   func deadline(heldAt: Instant) -> Instant {
-    followsRecovery ? max(heldAt + gap, reviewAt) : heldAt + timeout
+    followsRecovery
+      ? max(heldAt + rule.shortWait, reviewAt) : rule.overtakingTime(OrderEvidence(heldAt: heldAt))
   }
 
   /// Moves the messages whose wait is over to the ready queue, which must be empty.
@@ -55,7 +45,7 @@ struct OrderPatience {
     let before: [MessageID: Sign] = held[oldest].heldAt < reviewAt ? signs : [:]
     signs = [:]
     // Chosen here: a review reads all held messages, and is late by a small part of the shortest wait.
-    reviewAt = now + max(1, gap / 5)
+    reviewAt = now + max(1, rule.shortWait / 5)
     var (all, first): ([Int], [Int]) = ([], [])
     // By origin, the last of its messages in `first` that other senders wait for, and when one of them was last heard. The origin's
     // earlier messages must be delivered before that one.
@@ -77,21 +67,19 @@ struct OrderPatience {
     for place in first.isEmpty ? all : first {
       let waiting: HeldMessage = held[place]
       let isKnown: Bool = !first.isEmpty && OrderKeeper.isKnown(waiting.awaited, streams)
-      var end: Instant =
-        !isKnown ? waiting.heldAt + timeout : isAlone ? waiting.heldAt + KeptMessages.lifetime : .never
+      var evidence = OrderEvidence(heldAt: waiting.heldAt, isAnnounced: isKnown, isLinked: !isAlone)
       if isDenied(waiting.awaited) {
         let missing = MessageID(origin: MemberID(waiting.awaitedOrigin), sequence: waiting.awaited.sequence)
         var sign: Sign = signs[missing] ?? before[missing] ?? Sign(deniedAt: now)
         if let follower = followed[waiting.origin], waiting.sequence <= follower.through,
-          follower.heardAt >= max(sign.deniedAt, waiting.heldAt + gap)
+          follower.heardAt >= max(sign.deniedAt, waiting.heldAt + rule.shortWait)
         {
-          // The end of a partition looks the same, until the neighbours have offered the message.
           sign.heardAt = min(sign.heardAt, now)
-          end = min(end, sign.heardAt + gap)
+          evidence.bypassedAt = sign.heardAt
         }
         signs[missing] = sign
       }
-      if now >= end { held.force(place) }
+      if now >= rule.overtakingTime(evidence) { held.force(place) }
     }
   }
 

@@ -1,4 +1,5 @@
-// Decides when a missing message is lost, whether it is small or large. `Recovery` and `Transfers` only supply the evidence.
+// Decides when a missing message is lost, whether it is small or large, and how long ordered messages wait for it. `Recovery`,
+// `Transfers` and `OrderPatience` only supply the evidence.
 // Docs/flow-control.md states the rule, and Docs/limits.md the resulting times.
 
 /// What a member knows about the sender of a missing message.
@@ -38,6 +39,17 @@ struct LossEvidence {
   var polledSince: Instant = Instant()
 }
 
+/// What a member knows about the missing message that an ordered message waits for.
+struct OrderEvidence {
+  /// When the ordered message arrived.
+  var heldAt: Instant
+  /// Whether a neighbour has announced the missing message. Only then does the member look for it, and can find that it is lost.
+  var isAnnounced: Bool = true
+  var isLinked: Bool = true
+  /// Since when another sender is known to have gone on without the missing message, which no neighbour has.
+  var bypassedAt: Instant = .never
+}
+
 /// The rule that decides when a missing message is lost.
 struct LossRule: BitwiseCopyable {
   /// The wait for a message that is probably gone: long enough for further links to form.
@@ -48,12 +60,16 @@ struct LossRule: BitwiseCopyable {
   private let transferWait: Nanoseconds
   /// Neighbours retain the later messages for half of `stallLimit` at least. A third leaves time for the poll.
   private let blockedWait: Nanoseconds
+  /// `order.patience`, if it applies: the program has set it, or the member has no `keptBytes`.
+  let orderTimeout: Nanoseconds?
 
   init(_ configuration: borrowing Configuration) {
     shortWait = configuration.gapPatience.asNanoseconds
     transferWait = (configuration.transfers ?? TransferRules()).patience.asNanoseconds
     longWait = 4 * transferWait
     blockedWait = min(shortWait, configuration.stallLimit.asNanoseconds / 3)
+    let hasTimeout: Bool = configuration.keptBytes == nil || configuration.order.isPatienceSet
+    orderTimeout = hasTimeout ? configuration.order.patience.asNanoseconds : nil
   }
 
   /// Returns whether a message is lost: its wait is over, and all neighbours have denied it since.
@@ -70,6 +86,20 @@ struct LossRule: BitwiseCopyable {
   func nextCheck(_ evidence: LossEvidence, now: Instant) -> Instant {
     let end: Instant = waitEnd(evidence)
     return min(now < end ? end : pollEnd(evidence, after: end), timeout(evidence))
+  }
+
+  /// Returns when an ordered message is delivered although its missing predecessor is not lost; usually `never`.
+  ///
+  /// The predecessor is still delivered if it arrives later. Declaring it lost instead would lose a message that a partition only delays.
+  func overtakingTime(_ evidence: OrderEvidence) -> Instant {
+    if let orderTimeout { return evidence.heldAt + orderTimeout }
+    // `isLost` has no verdict on a message that nobody looks for, or while there is no neighbour to ask.
+    let end: Instant =
+      !evidence.isAnnounced
+      ? evidence.heldAt + longWait : evidence.isLinked ? .never : evidence.heldAt + KeptMessages.lifetime
+    // A healthy sender must not go unheard for the long wait. The end of a partition looks like a bypass for a moment, until the
+    // neighbours have offered the message.
+    return min(end, evidence.bypassedAt + shortWait)
   }
 
   /// Returns until when the neighbours may answer.

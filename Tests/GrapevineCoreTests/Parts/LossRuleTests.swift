@@ -117,6 +117,33 @@ struct LossRuleTests {
     #expect(LossRule(Configuration()).waitEnd(evidence) == Self.start + 55 * World.second)
   }
 
+  enum OrderFact { case unannounced, isolated, bypassedAt20, noBudget, patienceOf7 }
+
+  static let orderCases: [(Set<OrderFact>, UInt64?)] = [
+    // The ordered message waits until its predecessor arrives or is lost.
+    ([], nil),
+    // No verdict can come.
+    ([.unannounced], 120), ([.isolated], 300), ([.unannounced, .isolated], 120),
+    // Another sender has gone on without the predecessor.
+    ([.bypassedAt20], 25), ([.bypassedAt20, .unannounced], 25),
+    // A timeout applies whatever the evidence.
+    ([.noBudget], 30), ([.noBudget, .bypassedAt20], 30), ([.patienceOf7], 7), ([.patienceOf7, .isolated], 7),
+  ]
+
+  @Test(arguments: orderCases)
+  func `an ordered message overtakes a missing one at the time in the table`(
+    facts: Set<OrderFact>, seconds: UInt64?
+  ) {
+    var configuration = Configuration()
+    configuration.keptBytes = facts.contains(.noBudget) ? nil : 64 << 20
+    if facts.contains(.patienceOf7) { configuration.order.patience = .seconds(7) }
+    let evidence = OrderEvidence(
+      heldAt: Self.start, isAnnounced: !facts.contains(.unannounced), isLinked: !facts.contains(.isolated),
+      bypassedAt: facts.contains(.bypassedAt20) ? Self.start + 20 * World.second : .never)
+    let expected = seconds.map { Self.start + $0 * World.second } ?? .never
+    #expect(LossRule(configuration).overtakingTime(evidence) == expected)
+  }
+
   @Test func `explicit timeouts set the waits`() {
     var configuration = Configuration()
     configuration.gapPatience = .seconds(7)
