@@ -24,6 +24,8 @@ extension Node {
       counters.droppedOversized &+= 1
       return
     }
+    let isRelaying: Bool = beginRelayStep(&effects)
+    defer { if isRelaying { endRelayStep(&effects, now: now) } }
     switch datagram.unsafeLoadUnaligned(fromUncheckedByteOffset: 0, as: UInt8.self) {
     case Frame.link: receiveLinkFrame(datagram, from: source, now: now, into: &effects)
     case Frame.open: receiveOpenFrame(datagram, from: source, now: now, into: &effects)

@@ -9,6 +9,8 @@ extension Node {
   public mutating func advance(now: Instant, into effects: inout Effects) {
     guard lifecycle != .destroyed else { return }
     if let budget = configuration.memoryBudget { shareMemory(budget) }
+    let isRelaying: Bool = beginRelayStep(&effects)
+    defer { if isRelaying { endRelayStep(&effects, now: now) } }
     reportOvertaking(into: &effects)
     links.advance(now: now, counters: &counters, into: &effects)
     learnCandidates(now: now)
@@ -40,6 +42,7 @@ extension Node {
     deadline = min(deadline, min(broadcasts.nextDeadline, order.nextDeadline))
     deadline = min(deadline, min(min(phaseDeadline, heirs.askAt), lane.isAwake ? lane.nextDeadline : .never))
     deadline = min(deadline, min(min(history.deadline, meetings.deadline), broadcasts.window.waits.deadline))
+    deadline = min(deadline, relay.retryAt)
     if hasRareTimers {
       for slot in links.up { deadline = min(deadline, timers(slot).deadline) }
     } else {

@@ -78,6 +78,7 @@ public struct Node: ~Copyable {
   var compression: LinkCompression
   var strangers = KnownStrangers()
   var slowReports: SlowMembers = SlowMembers()
+  var relay: RelayQueue = RelayQueue()
   var roll: ContactRoll = ContactRoll()
   var history: HistoryExchange = HistoryExchange()
   var meetings: Meetings = Meetings()
@@ -132,7 +133,7 @@ public struct Node: ~Copyable {
     let parts = [
       Links.bytes, Broadcasts.bytes, OrderKeeper.bytes, Membership.bytes, TupleMap.bytes,
       DirectMessages.bytes, SystemLane.bytes,
-      Transfers.bytes, Regions.bytes, Coordinates.bytes, LinkCompression.bytes,
+      Transfers.bytes, Regions.bytes, Coordinates.bytes, LinkCompression.bytes, RelayQueue.bytes,
     ]
     return parts.reduce(0) { $0 + $1(configuration) }
   }

@@ -21,8 +21,6 @@ struct RunLimits {
   var roundTrip: Double = 0
   /// By member, the messages a second that a slow reader takes.
   var readRates: [Int: Int] = [:]
-  /// The member that is the only route to another member, if any.
-  var relay: Int?
   /// Whether every member stops waiting for slow members.
   var leavesSlowMembers: Bool = false
   /// Whether a member that catches up applies back pressure: some member waits for slow members, or retains less than three logs.
@@ -59,8 +57,7 @@ struct RunLimits {
 
   /// Returns the seconds for which a slow reader may hold up a member, for each message.
   func readingTime(at member: Int) -> Double {
-    // Messages cannot bypass a relay, even after senders have left it behind.
-    let readers: [Int] = leavesSlowMembers ? [member, relay ?? member] : Array(readRates.keys)
+    let readers: [Int] = leavesSlowMembers ? [member] : Array(readRates.keys)
     let rate: Int? = readers.compactMap { readRates[$0] }.min()
     return rate.map { Self.slowdown / Double($0) } ?? 0
   }
@@ -95,7 +92,6 @@ extension RunLimits {
     // A member without a list of members keeps the small view.
     let least: Int =
       plan.view ?? (plan.members.contains(where: \.isBare) ? configuration.viewTarget : plan.neighbours)
-    relay = plan.relay?.through
     isFullyLinked = plan.relay == nil && plan.members.count <= least + 1
     for (index, member) in plan.members.enumerated() {
       readRates[index] = member.readRate

@@ -78,6 +78,17 @@ public struct DeliveryBuffer: ~Copyable {
     hasRoom(for: length) || length > storage.count && count < records.count && largeBytes == 0
   }
 
+  /// Whether a message of another buffer fits.
+  func accepts(_ index: Int, of other: borrowing DeliveryBuffer) -> Bool {
+    let record: Record = other.record(index)
+    return record.isLarge
+      ? hasRoom(forLarge: other.larges[Int(record.offset)])
+      : accepts(Int(record.length) + Int(record.topicLength))
+  }
+
+  /// The memory that the messages occupy, including their records and large payloads.
+  var usedBytes: Int { bytesUsed + largeBytes + count * MemoryLayout<Record>.stride }
+
   /// How full the buffer is: the greater share of its two limits, from 0 to 1.
   public var fill: Double {
     max(

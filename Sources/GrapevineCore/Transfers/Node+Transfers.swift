@@ -75,6 +75,8 @@ extension Node {
   ///
   /// - Returns: False when it is complete (for one of this node: when all neighbours have it) or not known.
   public mutating func cancelTransfer(_ id: TransferID, now: Instant, into effects: inout Effects) -> Bool {
+    let isRelaying: Bool = beginRelayStep(&effects)
+    defer { if isRelaying { endRelayStep(&effects, now: now) } }
     guard transfers.cancel(id, routes, now: now, counters: &counters, into: &effects) else {
       return cancelLong(id, now: now, into: &effects)
     }

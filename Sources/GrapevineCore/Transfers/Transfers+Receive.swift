@@ -51,6 +51,7 @@ extension Transfers {
       if flags & TransferHave.asks != 0, status != .unknown, place(of: head.origin, head.number) == nil {
         reply(status, about: head, to: slot)
       }
+      if flags & TransferHave.asks != 0, held == 0 { noteQuestion(about: head, from: slot, now: now) }
       try onHave(
         head, held: held, flags: flags, from: slot, routes, now: now, counters: &counters, into: &effects)
     default: throw .unknownKind

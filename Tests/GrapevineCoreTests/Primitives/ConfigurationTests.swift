@@ -145,7 +145,7 @@ struct ConfigurationTests {
     bytes += member.node.coordinates.entries.count * MemoryLayout<ToldCoordinate>.stride
     bytes += member.node.coordinates.untold.count * 8
     // The system lane has the tables of broadcasts once more.
-    bytes += SystemLane.bytes(configuration)
+    bytes += SystemLane.bytes(configuration) + RelayQueue.bytes(configuration)
     #expect(configuration.memoryBound >= bytes)
     #expect(configuration.memoryBound <= bytes + bytes / 100, "a bound that is far too large tells nothing")
   }

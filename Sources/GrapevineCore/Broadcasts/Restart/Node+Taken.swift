@@ -12,7 +12,7 @@ extension Node {
   ) -> TakenMessages {
     var waiting: [UInt64: [ClosedRange<UInt64>]] = [:]
     for gap in gaps { waiting[gap.origin.value, default: []].append(gap.numbers) }
-    for message in unread + order.undelivered + transfers.undelivered {
+    for message in unread + relay.undelivered + order.undelivered + transfers.undelivered {
       waiting[message.origin.value, default: []].append(message.sequence...message.sequence)
     }
     var taken = broadcasts.taken
@@ -32,7 +32,7 @@ extension Node {
   /// Returns the messages that were passed over after the first unread one.
   mutating func carriers(after unhandled: Unhandled) -> [MessageID] {
     let own: [UInt64] = unhandled.messages.filter { $0.origin == identity }.map(\.sequence)
-    let unread: UInt64 = UInt64(unhandled.messages.count - own.count)
+    let unread: UInt64 = UInt64(unhandled.messages.count - own.count + relay.count)
     return order.passed.following(
       read: counters.deliveries - min(counters.deliveries, unread),
       unread: own.min().map { (identity.value, $0) })
@@ -43,7 +43,7 @@ extension Node {
     let held: [MessageID] = order.undelivered.filter {
       !order.ownRuns.isKnown(($0.origin.value, $0.sequence))
     }
-    let messages: [MessageID] = unhandled.messages + held + transfers.undelivered
+    let messages: [MessageID] = unhandled.messages + relay.undelivered + held + transfers.undelivered
     return Dictionary(
       messages.map { ($0.origin, $0.sequence) } + unhandled.gaps.map { ($0.origin, $0.numbers.upperBound) },
       uniquingKeysWith: max)

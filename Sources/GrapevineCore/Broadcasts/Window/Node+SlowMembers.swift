@@ -27,6 +27,11 @@ struct SlowMembers {
 
   func current(now: Instant) -> [SlowMember] { entries.filter { now < $0.until }.map(\.member) }
 
+  /// Whether a recent report says that senders no longer wait for a member.
+  func isLeftBehind(_ run: MemberID, now: Instant) -> Bool {
+    entries.contains { $0.member == SlowMember(run: run, isLeftBehind: true) && now < $0.until }
+  }
+
   /// Whether no recent report says as much.
   func lacks(_ member: SlowMember, now: Instant) -> Bool {
     !entries.contains { covers($0.member, member) && $0.until.since(now) > Self.lifetime / 3 * 2 }
@@ -81,6 +86,7 @@ extension Node {
       now: now)
     if !(broadcasts.window.waits.leftBehind - leftBehind).isEmpty { transfers.leaveBehind(routes, now: now) }
     report(slow, now: now, into: &effects)
+    checkRelay(now: now)
   }
 
   private mutating func measureWait(for slot: Int, now: Instant) {

@@ -1,9 +1,7 @@
-// Messages that an application missed because it had stopped reading.
-
-import GrapevineCore
+// Messages that an application missed because it did not read them in time.
 
 /// Messages that readers had no room for, as the gaps that are reported to the application.
-struct MissedMessages {
+package struct MissedMessages {
   private struct Gap {
     var origin: MemberID
     var first: UInt64
@@ -15,14 +13,16 @@ struct MissedMessages {
   /// The newest gap of each origin.
   private var newest: [MemberID: Int] = [:]
   /// How many there are, best-effort ones included.
-  private(set) var count: UInt64 = 0
+  package private(set) var count: UInt64 = 0
 
   /// The most separate gaps; a further one widens the newest gap of its origin. Chosen here: as many as a
   /// reader of events buffers.
   private static var gapLimit: Int { 1_024 }
 
+  package init() {}
+
   /// Adds a message. Those of the best-effort level may be missed, and are only counted.
-  mutating func note(_ message: DeliveryBuffer.Record) {
+  package mutating func note(_ message: DeliveryBuffer.Record) {
     count += 1
     guard message.level == .reliable else { return }
     let (origin, sequence) = (message.origin, message.sequence)
@@ -37,7 +37,7 @@ struct MissedMessages {
   }
 
   /// The events that report the gaps, in the order in which these began.
-  var events: [Event] {
+  package var events: [Event] {
     gaps.map { .gap(origin: $0.origin, first: $0.first, last: $0.last, missing: $0.missing) }
   }
 }
