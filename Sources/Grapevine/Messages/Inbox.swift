@@ -19,6 +19,10 @@ final class Inbox: Sendable {
     var hasShared: Bool = false
     /// The messages that were dropped before any reader had them, and that no loss has reported.
     var dropped: UInt64 = 0
+    /// Whether a reader has ever claimed a tag or a topic.
+    var hadClaims: Bool = false
+    /// The reliable messages that were dropped since the last reader ended. A program ends its loops before its node leaves.
+    var abandoned: [MessageID] = []
   }
 
   /// The most batches that are queued for readers. Chosen here: 8 x 8,192 messages or 8 MiB ride out a busy
@@ -26,6 +30,9 @@ final class Inbox: Sendable {
   private static var batchLimit: Int { 8 }
   /// Claims that ended and keep their unread messages. Chosen here: more kinds than a program restarts at once.
   private static var leftLimit: Int { 16 }
+
+  /// Dropped messages that are remembered for the next run: 2 MiB, or seconds of heavy traffic during a shutdown.
+  private static var abandonedLimit: Int { 131_072 }
 
   let mailbox = Mailbox<DeliveryBatch>(limit: Inbox.batchLimit)
   /// The context in which the node's messages and tuples are decoded.
@@ -69,6 +76,9 @@ final class Inbox: Sendable {
       state.open.reduce(0) { $0 + (isAwaited($1) ? $1.unreadCount : 0) } + totals.count
     }
   }
+
+  /// Whether the sequences of messages have ended, so that readers receive no further messages.
+  var isFinished: Bool { state.withLock { $0.isFinished } }
 
   /// Ends every sequence of messages.
   func finish() {
@@ -117,6 +127,7 @@ extension Inbox {
     var calls: [HandlerCall] = []
     var displaced = state.withLock { state -> DeliveryBatch? in
       guard let batch = carried.take() else { return nil }
+      if !state.abandoned.isEmpty, isRead { state.abandoned = [] }
       if state.claims.count > 0 {
         let isShared: Bool = Self.give(
           batch, to: state.claims, besidesMailbox: mailbox.wasRead, missed: &missed, calls: &calls)
@@ -138,6 +149,11 @@ extension Inbox {
         let count = UInt64(displaced.unclaimedCount)
         unreadMessages.wrappingAdd(count, ordering: .relaxed)
         if !displaced.isCopied { state.dropped += count }
+        if state.claims.count == 0, state.hadClaims || mailbox.wasRead,
+          state.abandoned.count < Self.abandonedLimit
+        {
+          displaced.forEachUnread { if $0.level == .reliable { state.abandoned.append($0.id) } }
+        }
       }
       return displaced
     }
@@ -182,7 +198,7 @@ extension Inbox {
   /// - Returns: The reliable ones, and those of them that a reader may have had: a faster one, or one that has not confirmed them.
   func withdraw() -> (unread: [MessageID], seen: [MessageID]) {
     state.withLock { state in
-      var (names, seen): ([MessageID], [MessageID]) = ([], [])
+      var (names, seen): ([MessageID], [MessageID]) = (exchange(&state.abandoned, with: []), [])
       for batch in state.open where isAwaited(batch) {
         batch.withdraw(atWork: isConfirming) { record, wasRead in
           guard record.level == .reliable else { return }
@@ -270,6 +286,7 @@ extension Inbox {
       }
       mailbox.withUnreadElements { $0.move(to: queue) }
       state.claims.insert(queue)
+      state.hadClaims = true
       if claim.includesLosses { state.lossReaders[ObjectIdentifier(queue)] = queue }
       publishCounts(of: state.claims)
       queue.setRead(true)

@@ -286,6 +286,8 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
     if !isFull, missed != nil { reportMissed() }
     let isSlow = isFull && !patience.isOver
     guard driver.effects.deliveries.count > 0, !isSlow || patience.allowance > 0 else { return }
+    // After the node has left, they stay for the record of unread messages.
+    guard !hasLeft || !inbox.isFinished else { return }
     // Without a reader, messages stay where they are: a batch for each would only cost memory.
     guard inbox.isRead || hasTap || driver.effects.deliveries.fill > 0.5 else { return }
     let batch =

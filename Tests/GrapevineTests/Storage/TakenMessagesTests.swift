@@ -63,6 +63,72 @@ struct TakenMessagesTests {
     await founder.leave()
   }
 
+  @Test(
+    "messages that arrive between the end of the last loop and the leave reach the next run",
+    arguments: [false, true])
+  func afterLastLoop(hasTopic: Bool) async throws {
+    var core = Configuration()
+    core.keptBytes = 64 << 20
+    let founder = try await GossipNode(on: network, core: core)
+    try await founder.join()
+    let node = try await returning(founder)
+    let topic = hasTopic ? "news" : ""
+    try await node.subscribe("news")
+    try await founder.broadcast("first", topic: topic)
+    if hasTopic {
+      for await _ in node.messages(topic: topic) { break }
+    } else {
+      #expect(await read(1, from: node) == ["first"])
+    }
+    let count: UInt64 = 30_000
+    for _ in 0..<count { try await founder.broadcast([UInt8](repeating: 7, count: 500), topic: topic) }
+    #expect(await eventually { await node.statistics.core.deliveries > count })
+    try #require(await node.statistics.unread > 0)
+    await node.leave()
+    let next = try await GossipNode(on: network, dataDirectory: temporary.path)
+    try await next.subscribe("news")
+    try await next.join(endpoints: [founder.localEndpoint])
+    #expect(await eventually { await next.statistics.core.deliveries >= count })
+    await next.leave()
+    await founder.leave()
+  }
+
+  @Test(
+    "a reader that falls far behind loses nothing over a restart, although it reads on after the node has left"
+  )
+  func farBehind() async throws {
+    var core = Configuration()
+    core.keptBytes = 64 << 20
+    let founder = try await GossipNode(on: network, core: core)
+    try await founder.join()
+    let first = try await returning(founder)
+    let reading = Task {
+      var count: UInt64 = 0
+      for await _ in first.messages {
+        if count == 0 { _ = await eventually { await first.lifecycle == .destroyed } }
+        count += 1
+        // A stray datagram would wake the node in the same way.
+        first.loop.wake()
+        try? await Task.sleep(for: .milliseconds(2))
+      }
+      return count
+    }
+    // The first bursts fill the reader's queue, so that the later ones wait in the node.
+    let count: UInt64 = 600
+    for number in 1...count {
+      try await founder.broadcast("\(number)")
+      if number.isMultiple(of: 20) { try await Task.sleep(for: .milliseconds(10)) }
+    }
+    #expect(await eventually { await first.statistics.core.deliveries == count })
+    await first.leave()
+    let before = await reading.value
+    let second = try await returning(founder)
+    #expect(await eventually { await second.statistics.core.deliveries >= count - before })
+    #expect(await first.statistics.unread == 0)
+    await second.leave()
+    await founder.leave()
+  }
+
   @Test("a reader that is slower than the end of the node gets nothing more, and the next run gets the rest")
   func slow() async throws {
     let founder = try await GossipNode(on: network)
