@@ -25,6 +25,26 @@ struct DrivenNodeTests {
     #expect(drive([first, second]) { second.lifecycle == .disconnected && first.neighbourCount == 0 })
   }
 
+  @Test("a message that a callback releases is delivered")
+  func releasedInCallback() throws {
+    let first = try DrivenNode(bind: "127.0.0.1:0")
+    let second = try DrivenNode(bind: "127.0.0.1:0")
+    var lengths: [Int] = []
+    second.onMessage = { [unowned second] sender, _, _, bytes in
+      lengths.append(bytes.count)
+      // The ordered message waits for the large one until now.
+      if bytes.count == 1 { second.cancelTransfer(TransferID(origin: sender, sequence: 1)) }
+    }
+    first.join([])
+    second.join([first.localEndpoint])
+    #expect(drive([first, second]) { first.neighbourCount == 1 && second.lifecycle == .connected })
+    for (length, order) in [(8 << 20, MessageOrder.fifo), (2, .fifo), (1, .unordered)] {
+      try [UInt8](repeating: 7, count: length).withUnsafeBytes { _ = try first.broadcast($0, order: order) }
+    }
+    #expect(drive([first, second]) { !lengths.isEmpty })
+    #expect(lengths == [1, 2])
+  }
+
   @Test("a full outbox throws wouldBlock and no accepted message is lost")
   func wouldBlock() throws {
     var configuration = Configuration()

@@ -242,9 +242,14 @@ public final class DrivenNode {
     guard !isReporting else { return }
     isReporting = true
     defer { isReporting = false }
-    let count = driver.effects.deliveries.count
-    if count > 0 { driver.willHandOver() }
-    for index in 0..<count {
+    // A callback that calls `tick` or `cancelTransfer` can release further messages.
+    var (index, marked): (Int, Int) = (0, 0)
+    while index < driver.effects.deliveries.count {
+      defer { index += 1 }
+      if index == marked {
+        driver.willHandOver()
+        marked = driver.effects.deliveries.count
+      }
       let record = driver.effects.deliveries.record(index)
       if record.topicLength > 0, let onTopicMessage {
         let topic = String(decoding: driver.effects.deliveries.topic(index), as: UTF8.self)
@@ -253,7 +258,7 @@ public final class DrivenNode {
         onMessage?(record.origin, record.sequence, record.level, driver.effects.deliveries.payload(index))
       }
     }
-    if count > 0 { driver.removeDeliveries() }
+    if index > 0 { driver.removeDeliveries() }
     let events = driver.takeEvents()
     if driver.node.lifecycle == .disconnected, events.contains(.lifecycle(.disconnected)),
       let last = driver.lastSnapshot()
