@@ -79,6 +79,7 @@ public struct Node: ~Copyable {
   var strangers = KnownStrangers()
   var slowReports: SlowMembers = SlowMembers()
   var relay: RelayQueue = RelayQueue()
+  var dependencyWatch: DependencyWatch = DependencyWatch()
   var roll: ContactRoll = ContactRoll()
   var history: HistoryExchange = HistoryExchange()
   var meetings: Meetings = Meetings()

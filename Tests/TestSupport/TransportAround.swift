@@ -19,7 +19,7 @@ open class TransportAround: DatagramTransport {
 
   open func receive() -> Int { inner.receive() }
   public func datagram(_ index: Int) -> UnsafeRawBufferPointer { inner.datagram(index) }
-  public func isTruncated(_ index: Int) -> Bool { inner.isTruncated(index) }
+  open func isTruncated(_ index: Int) -> Bool { inner.isTruncated(index) }
   public func source(_ index: Int) -> Endpoint { inner.source(index) }
 
   open func send(_ buffer: borrowing DatagramBuffer, from first: Int) -> Int {

@@ -109,10 +109,11 @@ extension GossipNode {
     try client.driver.node.setLimits(rules)
   }
 
-  /// See `Node.cause(ofGapFrom:)`; nil for other events.
-  package func cause(ofGap event: Event) -> (sender: String?, wasEvicted: Bool)? {
+  /// See `Node.cause(ofGapFrom:)` and `Node.hasRelayOverflowed`; nil for other events.
+  package func cause(ofGap event: Event) -> (sender: String?, wasEvicted: Bool, isReaderSlow: Bool)? {
     guard case .gap(let origin, _, _, _) = event else { return nil }
-    return client.driver.node.cause(ofGapFrom: origin)
+    let (sender, wasEvicted): (String?, Bool) = client.driver.node.cause(ofGapFrom: origin)
+    return (sender, wasEvicted, client.driver.node.hasRelayOverflowed)
   }
 
   /// The messages that the node keeps for absent members, and the absence that they cover.

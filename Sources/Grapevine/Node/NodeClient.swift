@@ -231,7 +231,8 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
     if wasFull && !isFull || patience.isOver && !wasOver { driver.resumeDelivery() }
     if patience.isOver, !wasOver { notices.send(Notice(.notReading)) }
     wasFull = isFull
-    return holds
+    // Senders would not slow down, and neighbours may need the datagrams' messages from this node.
+    return holds && !driver.node.isLeftBehind(now: now)
   }
 
   /// Runs a command that may write, and gives it the next turn if the log has no room.

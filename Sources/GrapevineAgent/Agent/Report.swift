@@ -205,10 +205,13 @@ enum Report {
     return "\(event.text { name($0) ?? cause.sender.map(Terminal.printable) }); \(remedy(for: cause))"
   }
 
-  typealias GapCause = (sender: String?, wasEvicted: Bool)
+  typealias GapCause = (sender: String?, wasEvicted: Bool, isReaderSlow: Bool)
 
   private static func remedy(for cause: GapCause?) -> String {
-    cause?.wasEvicted == true
+    if cause?.isReaderSlow == true {
+      return "speed up the reader of standard output, or raise --keep and --memory"
+    }
+    return cause?.wasEvicted == true
       ? "to cover outages of up to five minutes, raise --keep on the other members"
       : "look for a crash or partition of \(cause?.sender.map(Terminal.printable) ?? "the sender"), or for members that have restarted without --data; a large message may exceed --message-limit or --memory"
   }

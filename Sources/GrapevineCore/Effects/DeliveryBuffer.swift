@@ -49,7 +49,7 @@ public struct DeliveryBuffer: ~Copyable {
   private var bytesUsed = 0
   /// The payloads of large messages, which are held and not copied.
   public private(set) var larges: [LargeContent] = []
-  private var largeBytes = 0
+  private(set) var largeBytes = 0
   /// Bytes of large messages held at most, if more than one. Chosen here: one of the longest by default.
   private static var largeLimit: Int { 64 << 20 }
 

@@ -145,20 +145,15 @@ extension Transfers {
     !waiting.contains { $0.origin == announcement.origin && $0.sequence < announcement.sequence }
   }
 
-  /// Records that a neighbour with none of a message has asked for it, if this node needs room for that message next.
-  ///
-  /// Later messages prove nothing: under sustained load, every neighbour waits for room for those.
+  /// Records that a neighbour with none of a message has asked for it, if this node has no room for that message.
   func noteQuestion(about head: TransferHead, from slot: Int, now: Instant) {
-    var first: UInt64 = waiting.reduce(.max) { $1.origin == head.origin ? min($0, $1.sequence) : $0 }
-    for case let transfer? in places where transfer.phase == .waiting && transfer.head.origin == head.origin {
-      first = min(first, transfer.id?.sequence ?? .max)
-    }
-    guard first != .max, UInt32(truncatingIfNeeded: first) == head.number else { return }
-    peers[slot].starvedUntil = now + SlowMembers.lifetime / 3
+    let hasNoMemory: Bool = occupied.contains { places[$0]?.head == head && places[$0]?.phase == .waiting }
+    guard hasNoMemory || isWaiting(head.origin, head.number) else { return }
+    peers[slot].starvation.didAsk(about: head, now: now)
   }
 
-  /// Whether a neighbour has asked such a question since senders last reported this node as slow, which they do every three seconds.
-  func isStarved(_ slot: Int, now: Instant) -> Bool { now < peers[slot].starvedUntil }
+  /// Whether a neighbour keeps asking for a message for which this node has no room.
+  func isStarved(_ slot: Int, now: Instant) -> Bool { peers[slot].starvation.isPresent(now: now) }
 
   /// Large messages that were announced and are still to be delivered. Messages of other topics are only forwarded.
   var undelivered: [MessageID] {

@@ -20,8 +20,7 @@ struct TransferPeer: BitwiseCopyable {
   /// Questions that the other end may ask.
   var questions = LeakyBucket()
   var rate = SourceRate()
-  /// Until when the other end counts as lacking the message for which this node needs room next.
-  var starvedUntil: Instant = Instant()
+  var starvation = Starvation()
 }
 
 /// Consecutive fragments that a neighbour asked for.

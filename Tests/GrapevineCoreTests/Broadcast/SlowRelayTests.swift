@@ -12,8 +12,10 @@ struct SlowRelayTests {
   private var relay: Member { world.members[0] }
   private var behind: Member { world.members[3] }
 
-  /// Starts four members. The first reads two messages every half second, and the last may reach only the first.
-  private func start(hasFirewall: Bool = true, change: (inout Configuration) -> Void = { _ in }) throws {
+  /// Starts a cluster. The first member reads two messages every half second, and the fourth may reach only the first.
+  private func start(
+    hasFirewall: Bool = true, count: Int = 4, change: (inout Configuration) -> Void = { _ in }
+  ) throws {
     var configuration = World.tuples
     (configuration.logBytes, configuration.sequenceWindow) = (1 << 17, 1_024)
     (configuration.slowMemberLimit, configuration.keptBytes) = (.seconds(1), 32 << 20)
@@ -23,7 +25,7 @@ struct SlowRelayTests {
       let ends = [packet.source, packet.destination]
       return hasFirewall && ends.contains(World.endpoint(4)) && !ends.contains(World.endpoint(1))
     }
-    _ = try world.cluster(4, configuration: configuration)
+    _ = try world.cluster(count, configuration: configuration)
     world.run(6_000)
     relay.takesDeliveries = false
     relay.effects.deliveries = DeliveryBuffer(messages: 2)
@@ -43,8 +45,10 @@ struct SlowRelayTests {
       world.run(UInt64(interval))
       world.sent.removeAll()
       guard time.isMultiple(of: 500) else { continue }
-      world.takeDeliveries(relay)
-      relay.node.resumeDelivery(now: world.now)
+      for member in world.members where member.isRunning && !member.takesDeliveries {
+        world.takeDeliveries(member)
+        member.node.resumeDelivery(now: world.now)
+      }
     }
     return count
   }
@@ -70,6 +74,7 @@ struct SlowRelayTests {
     let count = send(traffic.length, order, every: traffic.interval, seconds: 16)
     #expect(count > 10_000 / traffic.interval && relay.deliveries.count < 70)
     #expect(behind.deliveries.count == count)
+    #expect(relay.notices.filter { $0.kind == .slowRelay }.map(\.member) == [behind.id])
     speedUp()
     let numbers = relay.deliveries.map(\.sequence)
     #expect(Set(relay.deliveries) == Set(behind.deliveries) && numbers.count == count)
@@ -83,6 +88,37 @@ struct SlowRelayTests {
     let count = send(length, every: interval, seconds: 16)
     #expect(relay.notices.contains { $0.kind == .memberLeftBehind } && behind.deliveries.count == count)
     #expect(!relay.node.relay.isOpen)
+  }
+
+  @Test(arguments: [1, 2]) func `two slow consumers do not take each other for dependent`(rate: Int) throws {
+    try start(hasFirewall: false, count: 6)
+    behind.takesDeliveries = false
+    behind.effects.deliveries = DeliveryBuffer(messages: rate)
+    _ = send(1_000, every: 10, seconds: 20)
+    #expect(relay.notices.contains { $0.kind == .memberLeftBehind && $0.member == nil })
+    #expect(!relay.node.relay.isOpen && !behind.node.relay.isOpen)
+  }
+
+  @Test func `without retention, the queue still holds more large messages than the log could`() throws {
+    try start { $0.keptBytes = nil }
+    let count = send(60_000, every: 100, seconds: 16)
+    try #require(relay.node.relay.usedBytes > 4 << 20)
+    speedUp()
+    #expect(relay.deliveries.count == count && behind.deliveries.count == count)
+  }
+
+  @Test func `a relay that restarts far behind its neighbour forwards at full speed again`() throws {
+    try start()
+    var count = send(1_000, every: 10, seconds: 10)
+    world.takeDeliveries(relay)
+    let (old, taken) = (relay, relay.node.takenMessages(without: []))
+    world.crash(old)
+    let new = try world.add(1, id: 11, configuration: old.node.configuration, deliveryMessages: 2)
+    new.node.recall(taken, memberFor: 20 * World.second, killedFor: nil, now: world.now)
+    new.takesDeliveries = false
+    world.join(new, [sender.endpoint, behind.endpoint])
+    count += send(1_000, every: 10, seconds: 25)
+    #expect(new.node.relay.isOpen && behind.deliveries.count == count)
   }
 
   @Test func `without slowMemberLimit, a slow relay still slows the sender down and loses nothing`() throws {
@@ -100,7 +136,7 @@ struct SlowRelayTests {
     try start { ($0.keptBytes, $0.memoryBudget) = (kept, memory) }
     let count = send(5_000, every: 10, seconds: 20)
     #expect(count > 1_500 && behind.deliveries.count == count && behind.gaps.isEmpty)
-    #expect(relay.node.relay.usedBytes <= 3 << 20)
+    #expect(relay.node.relay.usedBytes <= 4 << 20 && relay.node.hasRelayOverflowed)
     speedUp()
     let numbers = relay.deliveries.map(\.sequence)
     #expect(lost(at: relay) > 500 && lost(at: relay) + numbers.count == count)

@@ -1,29 +1,30 @@
 // Keeps a slow consumer from delaying a neighbour that has no other route, as behind a firewall.
 //
-// Once senders have left a slow consumer behind, its neighbours usually receive the messages from each other. A neighbour that still
-// lacks the very message that this node has no room for depends on this node. This node then accepts and forwards messages at full speed,
-// and queues them for its application (`RelayQueue`). It returns to direct delivery when the application has kept up for some seconds.
+// Once senders have stopped waiting for a slow consumer, its neighbours usually receive the messages from each other. If a neighbour
+// keeps waiting for the slow consumer instead (`DependencyWatch`), the slow consumer accepts and forwards messages at full speed, and
+// queues them for its application (`RelayQueue`). It returns to direct delivery when the application has kept up for some seconds.
 
 extension Node {
-  /// Opens the queue if senders have left this node behind, and a neighbour waits for its application.
-  mutating func checkRelay(now: Instant) {
-    guard !relay.isOpen, slowReports.isLeftBehind(identity, now: now),
-      links.up.contains(where: { !links[$0].isUnresponsive && waitsForApplication($0, now: now) })
-    else { return }
-    relay.open(now: now)
-    resumeDelivery(now: now)
+  /// Whether this node's back pressure is futile: senders no longer wait for it, or it queues messages for its application.
+  package func isLeftBehind(now: Instant) -> Bool {
+    relay.isOpen || slowReports.isLeftBehind(identity, now: now)
   }
 
-  /// Whether a neighbour lacks a sender's first message for which this node has no room.
-  private func waitsForApplication(_ slot: Int, now: Instant) -> Bool {
-    transfers.isStarved(slot, now: now)
-      || broadcasts.recovery.places.contains { index in
-        let (place, floor): (Int, UInt64) = (Int(index), broadcasts.streams[Int(index)].floor)
-        // A new neighbour's floor is zero until its first digest.
-        let theirs: UInt64 = broadcasts.streams[place, on: slot].floor
-        return 0 < theirs && theirs <= floor
-          && (broadcasts.recovery[place].isNextDeferred || broadcasts.recovery[place].refused == floor &+ 1)
-      }
+  /// Whether this node's slow application has caused gaps, and has not caught up since.
+  package var hasRelayOverflowed: Bool { relay.hasOverflowed }
+
+  /// Opens the queue if senders no longer wait for this node, and a healthy neighbour depends on it.
+  mutating func checkRelay(now: Instant, into effects: inout Effects) {
+    guard !relay.isOpen, slowReports.isLeftBehind(identity, now: now) else { return dependencyWatch.reset() }
+    guard let dependents: SlotSet = dependencyWatch.look(broadcasts, links, now: now) else { return }
+    let slow: [MemberID] = slowReports.current(now: now).map(\.run)
+    for slot in links.up where dependents.contains(slot) || transfers.isStarved(slot, now: now) {
+      let peer = MemberID(links[slot].peer)
+      guard !links[slot].isUnresponsive, !slow.contains(peer) else { continue }
+      relay.open(now: now)
+      effects.add(Notice(.slowRelay, member: peer))
+      return resumeDelivery(now: now)
+    }
   }
 
   /// Begins a step that may deliver messages, and returns whether they go into the queue. If so, call `endRelayStep` afterwards.
@@ -37,7 +38,22 @@ extension Node {
   @inline(never)
   mutating func endRelayStep(_ effects: inout Effects, now: Instant) {
     relay.exchange(&effects.deliveries)
-    let limit: Int = RelayQueue.limit(keptBytes: broadcasts.store.budget, configuration)
-    relay.drain(limit: limit, now: now, counters: &counters, into: &effects)
+    let limits = RelayQueue.Limits(configuration, keptBytes: broadcasts.store.budget)
+    relay.drain(within: limits, now: now, counters: &counters, into: &effects)
+  }
+}
+
+extension Notice.Kind {
+  /// Your program is a slow consumer, and `member` seems to receive messages only through this node, for
+  /// example because of a firewall. The node now forwards messages at full speed, and queues them in memory
+  /// for your program. If the queue overflows, your program receives a gap.
+  ///
+  /// Speed up the program that reads the messages, or let `member` reach the other members.
+  public static let slowRelay: Notice.Kind = Notice.Kind("slowRelay") { notice in
+    """
+    this member reads slowly, and \(notice.label) seems to receive messages only through it, so messages are \
+    now queued in memory for the reader, and lost if the queue overflows: speed up the reader, or open \
+    another route
+    """
   }
 }

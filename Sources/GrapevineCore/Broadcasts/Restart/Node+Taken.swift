@@ -11,8 +11,8 @@ extension Node {
     without unread: [MessageID], gaps: [(origin: MemberID, numbers: ClosedRange<UInt64>)] = []
   ) -> TakenMessages {
     var waiting: [UInt64: [ClosedRange<UInt64>]] = [:]
-    for gap in gaps { waiting[gap.origin.value, default: []].append(gap.numbers) }
-    for message in unread + relay.undelivered + order.undelivered + transfers.undelivered {
+    for gap in gaps + relay.undelivered { waiting[gap.origin.value, default: []].append(gap.numbers) }
+    for message in unread + order.undelivered + transfers.undelivered {
       waiting[message.origin.value, default: []].append(message.sequence...message.sequence)
     }
     var taken = broadcasts.taken
@@ -43,9 +43,10 @@ extension Node {
     let held: [MessageID] = order.undelivered.filter {
       !order.ownRuns.isKnown(($0.origin.value, $0.sequence))
     }
-    let messages: [MessageID] = unhandled.messages + relay.undelivered + held + transfers.undelivered
+    let messages: [MessageID] = unhandled.messages + held + transfers.undelivered
+    let ranges: [RelayQueue.Run] = unhandled.gaps + relay.undelivered
     return Dictionary(
-      messages.map { ($0.origin, $0.sequence) } + unhandled.gaps.map { ($0.origin, $0.numbers.upperBound) },
+      messages.map { ($0.origin, $0.sequence) } + ranges.map { ($0.origin, $0.numbers.upperBound) },
       uniquingKeysWith: max)
   }
 

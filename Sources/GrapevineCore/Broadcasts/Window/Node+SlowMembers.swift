@@ -86,7 +86,7 @@ extension Node {
       now: now)
     if !(broadcasts.window.waits.leftBehind - leftBehind).isEmpty { transfers.leaveBehind(routes, now: now) }
     report(slow, now: now, into: &effects)
-    checkRelay(now: now)
+    checkRelay(now: now, into: &effects)
   }
 
   private mutating func measureWait(for slot: Int, now: Instant) {
