@@ -189,6 +189,12 @@ struct LogWitness {
       use.payloadBytes + 2 * limits.loggedLimit + copy < limits.logBytes
       && use.messages + 1 < limits.logMessages
     guard sent.shape.length > limits.loggedLimit else { return isInLog }
+    // Only transfers linger beyond a budget. A large message from before the member joined may have come in a copy of the history.
+    if plan.members[member].keptBytes != nil, let life = ledger.life(of: member),
+      !ledger.history.isAfterJoin(message, of: life)
+    {
+      return false
+    }
     return isInLog && use.largeMessages < Self.mostTransfers && age < TransferRules().linger.asNanoseconds
   }
 }
