@@ -264,8 +264,10 @@ extension Recovery {
     searches[place].lastRequest.dropRest()
     // The neighbour may have dropped the messages that it offered.
     if searches[place].requests.count > 0 { poll(supply.offering, about: place, streams, digests, now: now) }
+    // Members that return together have the same hole. Once they have told each other so, the wait for the gap begins.
     let hasHope: Bool =
-      !supply.hopefuls.isEmpty && searches[place].requests.count < Self.fruitlessLimit
+      supply.hopefuls.contains { !supply.isForgotten || denial(of: place, on: $0, streams) == Instant() }
+      && searches[place].requests.count < Self.fruitlessLimit
       && (supply.forgetful.isEmpty || !searches[place].waits.isOverdue(after: streams[place].floor))
     if !supply.holders.isEmpty || hasHope {
       searches[place].unsuppliedSince = Instant()
