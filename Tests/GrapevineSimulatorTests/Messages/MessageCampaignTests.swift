@@ -36,6 +36,15 @@ struct MessageCampaignTests {
     #expect(report.holds, "\(campaign.replayCommand): \(report.failures)")
   }
 
+  @Test func `a sender that has left all its neighbours behind evicts no message that they all lack`() throws
+  {
+    #expect(try MessageCampaign(seed: 143_000_125).run().failures == [])
+  }
+
+  @Test func `members that return together with the same hole do not stall the sender`() throws {
+    #expect(try MessageCampaign(seed: 143_000_444).run().failures == [])
+  }
+
   @Test("a member that was paused fetches a large message, though it has measured a long round trip")
   func pausedFetcher() throws {
     var campaign = MessageCampaign(seed: 52_074)

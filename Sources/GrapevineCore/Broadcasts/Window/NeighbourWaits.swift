@@ -79,6 +79,9 @@ struct NeighbourWaits: ~Copyable {
   /// The neighbours that senders wait for.
   var awaited: SlotSet { @inline(__always) get { linked - stalled - leftBehind } }
 
+  /// Whether there are several neighbours, and senders have stopped waiting for each of them as too slow.
+  var hasLeftAllBehind: Bool { linked.count > 1 && leftBehind == linked }
+
   /// Whether own messages that no neighbour has confirmed wait for a new link.
   var awaitsLink: Bool { aloneUntil != .never }
 

@@ -237,11 +237,13 @@ extension SendWindow {
 
   /// Returns the number up to which a stream's messages may leave the log, whatever the neighbours have.
   ///
-  /// A link that times out under load is usually back at once. A flood would meanwhile evict messages that nobody else has.
+  /// A link that times out under load is usually back at once. A flood would meanwhile evict messages that nobody else has. The same
+  /// would happen to a sender that has left all of several neighbours behind, so that sender keeps pace with the fastest of them.
   private func releasable(of place: Int, _ store: borrowing MessageStore, _ streams: borrowing StreamTable)
     -> UInt64
   {
-    place == 0 && waits.awaitsLink && !store.canArchiveLog ? streams.ownConfirmed : .max
+    guard place == 0, waits.awaitsLink || waits.hasLeftAllBehind, !store.canArchiveLog else { return .max }
+    return waits.leftBehind.reduce(streams.ownConfirmed) { max($0, streams[0, on: $1].floor) }
   }
 
   /// Updates the wait for a neighbour after its digest of a stream.
