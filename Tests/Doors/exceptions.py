@@ -18,6 +18,7 @@ EXCEPTIONS: dict[str, str] = {
     "undated-after-agent-start": "The readers of a server that starts receive the loss `undated`.",
     "subscribed-late-warning": "A Swift program that subscribes after joining is warned.",
     "gap-after-kill": "Readers receive a gap after a sender was killed.",
+    "overtaken-after-kill": "Readers receive the loss `overtaken` after a sender was killed.",
     "closed-after-kill": "A Redis subscriber is disconnected if it was connected when a sender was killed.",
     # Missing messages.
     "lost-with-killed-sender": "A message that only its killed sender had is lost, perhaps without a sign.",

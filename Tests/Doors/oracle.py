@@ -200,7 +200,7 @@ class Oracle:
         run.unsafe_from = self.now()
         run.on_their_way = {message.number for reader in survivors for message in reader.lacks(math.inf)}
         self.causes += [
-            Cause({"lost": "gap-after-kill"}, lasts_until=lasts_until),
+            Cause({"lost": "gap-after-kill", "overtaken": "overtaken-after-kill"}, lasts_until=lasts_until),
             Cause({"closed": "closed-after-kill"}, lasts_until=lasts_until,
                   reaches=lambda reader: reader.born < run.ended + ON_ITS_WAY)]
 
