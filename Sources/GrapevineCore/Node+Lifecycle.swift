@@ -124,7 +124,7 @@ extension Node {
     broadcasts.recovery.resumeRequests(now: now)
     lane.broadcasts.recovery.resumeRequests(now: now)
     order.resume(now: now)
-    relay.resume(now: now)
+    slowness.relay.resume(now: now)
     transfers.resumeDelivery(now: now)
   }
 }

@@ -37,7 +37,7 @@ extension Node {
   mutating func shareMemory(_ budget: Int) {
     let (map, long, held): (Int, Int, Int) = (tupleMemory, direct.long.used, order.growth)
     transfers.room = budget - map - long - held
-    let lent: Int = broadcasts.store.lent + relay.usedBytes
+    let lent: Int = broadcasts.store.lent + slowness.relay.usedBytes
     let large: Int = transfers.keepToRoom(keeping: broadcasts.store.ceiling, leaving: lent)
     tuples.table.room = (budget - large - long - held) / (configuration.hasStore ? 2 : 1)
     direct.long.room = budget - map - transfers.used - held
@@ -45,7 +45,7 @@ extension Node {
     order.limits.room = (budget - map - large - long) / 2
     let room: Int = min(budget - map - large - long - held - history.memory - lent, broadcasts.store.ceiling)
     // A slow application leaves half of that memory to the messages that other members may need.
-    relay.room = (room + relay.usedBytes) / 2
+    slowness.relay.room = (room + slowness.relay.usedBytes) / 2
     broadcasts.store.shareBudget { transfers.list(lingering: &$0) }
     broadcasts.store.fit(into: room, broadcasts.streams)
     guard transfers.used > large else { return }

@@ -42,7 +42,7 @@ extension Node {
     deadline = min(deadline, min(broadcasts.nextDeadline, order.nextDeadline))
     deadline = min(deadline, min(min(phaseDeadline, heirs.askAt), lane.isAwake ? lane.nextDeadline : .never))
     deadline = min(deadline, min(min(history.deadline, meetings.deadline), broadcasts.window.waits.deadline))
-    deadline = min(deadline, relay.retryAt)
+    deadline = min(deadline, slowness.relay.retryAt)
     if hasRareTimers {
       for slot in links.up { deadline = min(deadline, timers(slot).deadline) }
     } else {

@@ -77,9 +77,7 @@ public struct Node: ~Copyable {
   var coordinates: Coordinates
   var compression: LinkCompression
   var strangers = KnownStrangers()
-  var slowReports: SlowMembers = SlowMembers()
-  var relay: RelayQueue = RelayQueue()
-  var dependencyWatch: DependencyWatch = DependencyWatch()
+  var slowness: Slowness = Slowness()
   var roll: ContactRoll = ContactRoll()
   var history: HistoryExchange = HistoryExchange()
   var meetings: Meetings = Meetings()

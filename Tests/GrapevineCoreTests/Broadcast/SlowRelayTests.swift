@@ -79,7 +79,7 @@ struct SlowRelayTests {
     let numbers = relay.deliveries.map(\.sequence)
     #expect(Set(relay.deliveries) == Set(behind.deliveries) && numbers.count == count)
     #expect(order == .unordered || numbers == numbers.sorted())
-    #expect(world.members.allSatisfy { $0.gaps.isEmpty } && !relay.node.relay.isOpen)
+    #expect(world.members.allSatisfy { $0.gaps.isEmpty } && !relay.node.slowness.relay.isOpen)
   }
 
   @Test(arguments: [(1_000, 10), (60_000, 100)])
@@ -87,7 +87,7 @@ struct SlowRelayTests {
     try start(hasFirewall: false)
     let count = send(length, every: interval, seconds: 16)
     #expect(relay.notices.contains { $0.kind == .memberLeftBehind } && behind.deliveries.count == count)
-    #expect(!relay.node.relay.isOpen)
+    #expect(!relay.node.slowness.relay.isOpen)
   }
 
   @Test(arguments: [1, 2]) func `two slow consumers do not take each other for dependent`(rate: Int) throws {
@@ -96,13 +96,13 @@ struct SlowRelayTests {
     behind.effects.deliveries = DeliveryBuffer(messages: rate)
     _ = send(1_000, every: 10, seconds: 20)
     #expect(relay.notices.contains { $0.kind == .memberLeftBehind && $0.member == nil })
-    #expect(!relay.node.relay.isOpen && !behind.node.relay.isOpen)
+    #expect(!relay.node.slowness.relay.isOpen && !behind.node.slowness.relay.isOpen)
   }
 
   @Test func `without retention, the queue still holds more large messages than the log could`() throws {
     try start { $0.keptBytes = nil }
     let count = send(60_000, every: 100, seconds: 16)
-    try #require(relay.node.relay.usedBytes > 4 << 20)
+    try #require(relay.node.slowness.relay.usedBytes > 4 << 20)
     speedUp()
     #expect(relay.deliveries.count == count && behind.deliveries.count == count)
   }
@@ -118,13 +118,13 @@ struct SlowRelayTests {
     new.takesDeliveries = false
     world.join(new, [sender.endpoint, behind.endpoint])
     count += send(1_000, every: 10, seconds: 25)
-    #expect(new.node.relay.isOpen && behind.deliveries.count == count)
+    #expect(new.node.slowness.relay.isOpen && behind.deliveries.count == count)
   }
 
   @Test func `without slowMemberLimit, a slow relay still slows the sender down and loses nothing`() throws {
     try start { $0.slowMemberLimit = nil }
     let count = send(1_000, every: 10, seconds: 16)
-    #expect(count < 500 && !relay.node.relay.isOpen)
+    #expect(count < 500 && !relay.node.slowness.relay.isOpen)
     speedUp()
     #expect(relay.deliveries.count == count && behind.deliveries.count == count)
   }
@@ -136,7 +136,7 @@ struct SlowRelayTests {
     try start { ($0.keptBytes, $0.memoryBudget) = (kept, memory) }
     let count = send(5_000, every: 10, seconds: 20)
     #expect(count > 1_500 && behind.deliveries.count == count && behind.gaps.isEmpty)
-    #expect(relay.node.relay.usedBytes <= 4 << 20 && relay.node.hasRelayOverflowed)
+    #expect(relay.node.slowness.relay.usedBytes <= 4 << 20 && relay.node.hasRelayOverflowed)
     speedUp()
     let numbers = relay.deliveries.map(\.sequence)
     #expect(lost(at: relay) > 500 && lost(at: relay) + numbers.count == count)
@@ -148,7 +148,7 @@ struct SlowRelayTests {
     try start()
     let count = send(1_000, every: 10, seconds: 10)
     world.takeDeliveries(relay)
-    try #require(behind.deliveries.count == count && relay.node.relay.count > 500)
+    try #require(behind.deliveries.count == count && relay.node.slowness.relay.count > 500)
     let record = relay.node.takenMessages(without: []).origins.first { $0.member == sender.id }
     #expect(record?.floor == relay.deliveries.last?.sequence && record?.ranges == [])
   }

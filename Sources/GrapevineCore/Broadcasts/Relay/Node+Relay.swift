@@ -7,21 +7,23 @@
 extension Node {
   /// Whether this node's back pressure is futile: senders no longer wait for it, or it queues messages for its application.
   package func isLeftBehind(now: Instant) -> Bool {
-    relay.isOpen || slowReports.isLeftBehind(identity, now: now)
+    slowness.relay.isOpen || slowness.reports.isLeftBehind(identity, now: now)
   }
 
   /// Whether this node's slow application has caused gaps, and has not caught up since.
-  package var hasRelayOverflowed: Bool { relay.hasOverflowed }
+  package var hasRelayOverflowed: Bool { slowness.relay.hasOverflowed }
 
   /// Opens the queue if senders no longer wait for this node, and a healthy neighbour depends on it.
   mutating func checkRelay(now: Instant, into effects: inout Effects) {
-    guard !relay.isOpen, slowReports.isLeftBehind(identity, now: now) else { return dependencyWatch.reset() }
-    guard let dependents: SlotSet = dependencyWatch.look(broadcasts, links, now: now) else { return }
-    let slow: [MemberID] = slowReports.current(now: now).map(\.run)
+    guard !slowness.relay.isOpen, slowness.reports.isLeftBehind(identity, now: now) else {
+      return slowness.watch.reset()
+    }
+    guard let dependents: SlotSet = slowness.watch.look(broadcasts, links, now: now) else { return }
+    let slow: [MemberID] = slowness.reports.current(now: now).map(\.run)
     for slot in links.up where dependents.contains(slot) || transfers.isStarved(slot, now: now) {
       let peer = MemberID(links[slot].peer)
       guard !links[slot].isUnresponsive, !slow.contains(peer) else { continue }
-      relay.open(now: now)
+      slowness.relay.open(now: now)
       effects.add(Notice(.slowRelay, member: peer))
       return resumeDelivery(now: now)
     }
@@ -30,16 +32,16 @@ extension Node {
   /// Begins a step that may deliver messages, and returns whether they go into the queue. If so, call `endRelayStep` afterwards.
   @inline(__always)
   func beginRelayStep(_ effects: inout Effects) -> Bool {
-    guard relay.isOpen else { return false }
-    relay.exchange(&effects.deliveries)
+    guard slowness.relay.isOpen else { return false }
+    slowness.relay.exchange(&effects.deliveries)
     return true
   }
 
   @inline(never)
   mutating func endRelayStep(_ effects: inout Effects, now: Instant) {
-    relay.exchange(&effects.deliveries)
+    slowness.relay.exchange(&effects.deliveries)
     let limits = RelayQueue.Limits(configuration, keptBytes: broadcasts.store.budget)
-    relay.drain(within: limits, now: now, counters: &counters, into: &effects)
+    slowness.relay.drain(within: limits, now: now, counters: &counters, into: &effects)
   }
 }
 

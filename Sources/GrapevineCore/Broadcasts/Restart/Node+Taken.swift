@@ -11,7 +11,9 @@ extension Node {
     without unread: [MessageID], gaps: [(origin: MemberID, numbers: ClosedRange<UInt64>)] = []
   ) -> TakenMessages {
     var waiting: [UInt64: [ClosedRange<UInt64>]] = [:]
-    for gap in gaps + relay.undelivered { waiting[gap.origin.value, default: []].append(gap.numbers) }
+    for gap in gaps + slowness.relay.undelivered {
+      waiting[gap.origin.value, default: []].append(gap.numbers)
+    }
     for message in unread + order.undelivered + transfers.undelivered {
       waiting[message.origin.value, default: []].append(message.sequence...message.sequence)
     }
@@ -32,7 +34,7 @@ extension Node {
   /// Returns the messages that were passed over after the first unread one.
   mutating func carriers(after unhandled: Unhandled) -> [MessageID] {
     let own: [UInt64] = unhandled.messages.filter { $0.origin == identity }.map(\.sequence)
-    let unread: UInt64 = UInt64(unhandled.messages.count - own.count + relay.count)
+    let unread: UInt64 = UInt64(unhandled.messages.count - own.count + slowness.relay.count)
     return order.passed.following(
       read: counters.deliveries - min(counters.deliveries, unread),
       unread: own.min().map { (identity.value, $0) })
@@ -44,7 +46,7 @@ extension Node {
       !order.ownRuns.isKnown(($0.origin.value, $0.sequence))
     }
     let messages: [MessageID] = unhandled.messages + held + transfers.undelivered
-    let ranges: [RelayQueue.Run] = unhandled.gaps + relay.undelivered
+    let ranges: [RelayQueue.Run] = unhandled.gaps + slowness.relay.undelivered
     return Dictionary(
       messages.map { ($0.origin, $0.sequence) } + ranges.map { ($0.origin, $0.numbers.upperBound) },
       uniquingKeysWith: max)

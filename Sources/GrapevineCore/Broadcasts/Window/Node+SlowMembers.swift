@@ -16,6 +16,13 @@ package struct SlowMember: Sendable, Equatable {
   package var isLeftBehind: Bool
 }
 
+/// What a node knows about slow members, and the state that it needs while it is a slow relay itself.
+struct Slowness {
+  var reports: SlowMembers = SlowMembers()
+  var watch: DependencyWatch = DependencyWatch()
+  var relay: RelayQueue = RelayQueue()
+}
+
 /// The members that were reported as slow of late.
 struct SlowMembers {
   private var entries: [(member: SlowMember, until: Instant)] = []
@@ -60,7 +67,7 @@ struct SlowMembers {
 extension Node {
   /// Returns the members that are slow now; this node may be among them.
   package func slowMembers(now: Instant) -> [SlowMember] {
-    slowReports.current(now: now).filter { !hasEnded($0.run) }
+    slowness.reports.current(now: now).filter { !hasEnded($0.run) }
   }
 
   /// Whether the list of members lacks a run, or knows that it is over.
@@ -114,7 +121,7 @@ extension Node {
     for slot in slow {
       let member = SlowMember(
         run: MemberID(links[slot].peer), isLeftBehind: broadcasts.window.waits.leftBehind.contains(slot))
-      guard !hasEnded(member.run), slowReports.lacks(member, now: now) else { continue }
+      guard !hasEnded(member.run), slowness.reports.lacks(member, now: now) else { continue }
       record(member, age: 0, now: now, into: &effects)
       withUnsafeTemporaryAllocation(byteCount: SystemMessage.header + 9, alignment: 8) { bytes in
         var writer = Writer(bytes)
@@ -143,7 +150,7 @@ extension Node {
   private mutating func record(
     _ member: SlowMember, age: Nanoseconds, now: Instant, into effects: inout Effects
   ) {
-    guard !hasEnded(member.run), slowReports.add(member, age: age, now: now) else { return }
+    guard !hasEnded(member.run), slowness.reports.add(member, age: age, now: now) else { return }
     let kind: Notice.Kind = member.isLeftBehind ? .memberLeftBehind : .slowMember
     effects.add(Notice(kind, member: member.run == identity ? nil : member.run))
   }
