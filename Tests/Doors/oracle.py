@@ -10,7 +10,7 @@
 5. A sign of loss needs a cause, and excuses only what that cause can have lost. A deploy, a cut, a pause
    and a backlog within the budget are no cause at a member that keeps running.
 6. Ordered messages come in their order, also across their sender's restarts. The manual lists rare cases of
-   disorder (Docs/faults.md), but the events here cause none of them.
+   disorder (Docs/faults.md), but no sequence has needed an exception for them.
 7. Messages between two healthy servers do not wait for a third.
 8. A held tuple is in the map while its program runs, and ends with that program.
 9. A server that returns catches up in at most three times the time that its link needs for the backlog,
