@@ -1,5 +1,6 @@
 // The budget of messages for members that are away.
 
+import TestBasics
 import Testing
 
 @testable import GrapevineCore
@@ -114,6 +115,26 @@ struct BudgetTests {
     let pairs = [(members[1], members[2]), (members[3], members[0])]
     #expect(world.run(5_000) { pairs.allSatisfy { $0.settled(of: $1) == count } })
     // A log makes room by evicting its oldest message.
+    #expect(pairs.allSatisfy { member, _ in member.deliveries.count >= 2 * count - 1 })
+  }
+
+  @Test(.enabled(if: SlowTests.areEnabled, "\(SlowTests.reason)"), arguments: [200, 1_000, 50_000])
+  func `two full logs exchange many messages in each round trip`(length: Int) throws {
+    world.latency = 50_000_000
+    let members = try world.cluster(4, configuration: World.roomy)
+    let side = members[..<2].map(\.endpoint)
+    world.isLost = { side.contains($0.source) != side.contains($0.destination) }
+    world.run(10_000)
+    let count = World.roomy.logBytes / length
+    for sender in [0, 2] { try world.send(count, of: [length], from: members[sender], every: 0) }
+    world.run(5_000)
+    world.isLost = { _ in false }
+    members[0].node.meet(members[2].endpoint, now: world.now)
+    world.settle(members[0])
+    let pairs = [(members[1], members[2]), (members[3], members[0])]
+    // With one message in each round trip, the shortest messages took over 200 s.
+    world.run(30_000)
+    #expect(pairs.allSatisfy { $0.settled(of: $1) == count })
     #expect(pairs.allSatisfy { member, _ in member.deliveries.count >= 2 * count - 1 })
   }
 

@@ -109,6 +109,23 @@ final class SendWindowTests {
     #expect(needed() == 10)
   }
 
+  @Test(arguments: [true, false])
+  func `confirmed entries behind an unconfirmed one are found, also in a stream with skipped numbers`(
+    hasSkipped: Bool
+  ) {
+    parts.log(20)
+    for slot in 0...1 { readDigest(of: 2, floor: 20, from: slot) }
+    parts.log(1, of: 0)
+    parts.log(4)
+    if hasSkipped { parts.store.didPass(through: 15, of: 2, sentAt: CoarseTime(parts.now)) }
+    #expect(needed() == 1)
+    let found = [0, 1].map { slot in
+      readDigest(of: 2, floor: 21, from: slot)
+      return window.hasMessageToForget(parts.store, parts.streams)
+    }
+    #expect(found == [false, true])
+  }
+
   @Test func `an entry that a neighbour lacks is released only if it can catch up from the archive`() {
     parts.log(10, of: 0)
     window.linkUp(2, &parts.store, parts.streams, parts.links, now: parts.now)

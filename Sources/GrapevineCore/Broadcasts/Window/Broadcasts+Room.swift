@@ -49,8 +49,14 @@ extension Broadcasts {
       let near = UInt64(min(store.log.messageCount, store.log.byteCount / max(1, length)) / 32)
       return sequence &- streams[place].floor <= near ? .others : .behindHole
     }
-    let reserved: UInt64 = store.reservedRoom(for: UInt64(length), of: place, ahead: streams[place].ahead)
+    let reserved: UInt64 = reservedRoom(for: UInt64(length), of: place)
     return reserved > 0 ? LogPart(halves: .max, reserve: 0) : .next(ahead: streams[place].ahead)
+  }
+
+  @inline(__always)
+  private func reservedRoom(for length: UInt64, of place: Int) -> UInt64 {
+    store.reservedRoom(
+      for: length, of: place, ahead: streams[place].ahead, incomplete: recovery.incompleteCount)
   }
 
   /// Frees room in the log, and returns how many missing messages of a stream fit, at least one. More would be sent in vain.
@@ -72,8 +78,7 @@ extension Broadcasts {
     let room = min(
       room(free.messages, of: messages, used: used.messages),
       room(free.bytes, of: bytes, used: used.bytes) / size)
-    let reserved: UInt64 = store.reservedRoom(for: size, of: place, ahead: streams[place].ahead)
-    return max(1, reserved, room / UInt64(max(1, recovery.incompleteCount)))
+    return max(1, reservedRoom(for: size, of: place), room / UInt64(max(1, recovery.incompleteCount)))
   }
 
   /// Moves the first needed messages to the end of the log, to reach those behind them.
@@ -94,9 +99,7 @@ extension Broadcasts {
     else {
       return false
     }
-    let (mayRelease, end): (Bool, UInt64) = (
-      window.hasMessageToForget(store, streams, pushes, links, now: now), store.log.head
-    )
+    let (mayRelease, end): (Bool, UInt64) = (window.hasMessageToForget(store, streams), store.log.head)
     var (hasMoved, hasReleased): (Bool, Bool) = (false, false)
     while store.log.needed < end {
       if hasReleased, let message, store.hasShare(of: message.place, message.part) { return true }

@@ -102,13 +102,17 @@ extension MessageStore {
   ///
   /// Half of that reserve is for streams of which neighbours lack few messages, since full logs elsewhere wait for these streams.
   /// With a single message each, they would advance by one in a round trip, whatever the size of the log. The other half keeps room
-  /// for one message of each stream.
+  /// for one message of each stream. A new neighbour may need the whole log, so that even less is free. The streams with missing
+  /// messages then divide what is free, and that grows with each exchange.
   ///
-  /// - Parameter ahead: The stream's messages behind a missing one.
+  /// - Parameters:
+  ///   - ahead: The stream's messages behind a missing one.
+  ///   - incomplete: The number of streams with missing messages.
   @inline(__always)
-  func reservedRoom(for length: UInt64, of place: Int, ahead: UInt32) -> UInt64 {
+  func reservedRoom(for length: UInt64, of place: Int, ahead: UInt32, incomplete: Int) -> UInt64 {
     func spare(_ free: UInt64, of all: Int) -> UInt64 {
-      min(free, UInt64(all) / 8) - min(free, UInt64(all) / 16)
+      let half: UInt64 = UInt64(all) / 16
+      return free >= half ? min(free - half, half) : free / UInt64(max(1, incomplete))
     }
     let messages: UInt64 = spare(log.free.messages, of: log.messageCount)
     let share: UInt64 = max(1, min(messages, spare(log.free.bytes, of: log.byteCount) / max(1, length)))

@@ -461,21 +461,19 @@ extension SendWindow {
     return isFree
   }
 
-  /// Whether the oldest needed message only stands in the way of others that can be released: those that are the first
-  /// needed ones of their stream.
+  /// Whether the log still needs a message that every neighbour has confirmed, because an unconfirmed message precedes it.
   ///
-  /// Messages are logged as they arrive. One received before others that were lost is needed for longer than those. Two
-  /// members that each have such a one first, and lack the other's, would wait until one of them is skipped.
-  mutating func hasMessageToForget(
-    _ store: borrowing MessageStore, _ streams: borrowing StreamTable, _ pushes: borrowing PushQueues,
-    _ links: borrowing Links, now: Instant
-  ) -> Bool {
-    for place in 0..<streams.placesUsed where store[place].needed > 0 {
-      let first = store[place].evictedHigh &+ 1 &+ UInt64(store[place].logged &- store[place].needed)
-      guard first <= streams[place].floor, let index = store.log.find(stream: place, sequence: first),
-        index > store.log.needed
-      else { continue }
-      if isHeldByAll(index, store, streams, pushes, links, now: now) { return true }
+  /// Two members whose logs each begin with a message that the other one lacks would otherwise wait until one of them stalls.
+  /// The log has the order of arrival, not that of the numbers, so this only counts: a stream has a confirmed entry if it has more
+  /// needed entries than unconfirmed messages.
+  func hasMessageToForget(_ store: borrowing MessageStore, _ streams: borrowing StreamTable) -> Bool {
+    for place in 0..<streams.placesUsed where store[place].needed > 0 && streams[place].level == .reliable {
+      var confirmed: UInt64 = min(streams[place].floor, releasable(of: place, store, streams))
+      for slot in waits.awaited where isWaitedFor(slot, in: place, streams) {
+        confirmed = min(confirmed, streams[place, on: slot].floor)
+      }
+      let unconfirmed: UInt64 = streams[place].floor - confirmed + UInt64(streams[place].ahead)
+      if UInt64(store[place].needed) > unconfirmed { return true }
     }
     return false
   }
