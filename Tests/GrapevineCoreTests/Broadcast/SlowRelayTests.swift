@@ -82,12 +82,16 @@ struct SlowRelayTests {
     #expect(world.members.allSatisfy { $0.gaps.isEmpty } && !relay.node.slowness.relay.isOpen)
   }
 
-  @Test(arguments: [(1_000, 10), (60_000, 100)])
-  func `a slow consumer on which nobody depends queues nothing`(length: Int, interval: Int) throws {
+  @Test(arguments: [(1_000, 10), (60_000, 100)], [50_000, 300_000_000] as [Nanoseconds])
+  func `a slow consumer on which nobody depends queues nothing`(
+    traffic: (length: Int, interval: Int), latency: Nanoseconds
+  ) throws {
+    world.latency = latency
     try start(hasFirewall: false)
-    let count = send(length, every: interval, seconds: 16)
+    let count = send(traffic.length, every: traffic.interval, seconds: 16)
+    world.run(20 * latency / World.millisecond)
     #expect(relay.notices.contains { $0.kind == .memberLeftBehind } && behind.deliveries.count == count)
-    #expect(!relay.node.slowness.relay.isOpen)
+    #expect(!relay.notices.contains { $0.kind == .slowRelay })
   }
 
   @Test(arguments: [1, 2]) func `two slow consumers do not take each other for dependent`(rate: Int) throws {
