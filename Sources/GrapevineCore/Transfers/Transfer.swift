@@ -221,6 +221,11 @@ final class Transfer {
   /// Whether its announcement had waited in a log, perhaps for longer than anybody has kept the content.
   var isLate: Bool { announcement.map { $0.arrival.sentAt.units(until: startedAt) > 0 } ?? false }
 
+  /// Whether neighbours send it only on request: it is history, or this node had no room for it when they pushed it.
+  var needsRequest: Bool {
+    announcement.map { $0.hasWaited || $0.arrival.traits.contains(.history) } ?? false
+  }
+
   /// Whether it was announced, and fragments are missing.
   var isAwaited: Bool { announcement != nil && (phase == .waiting || phase == .receiving) }
 

@@ -49,10 +49,10 @@ extension Transfers {
     }
   }
 
-  /// Asks a neighbour that stays about this node's messages. It may have them from its saved log or from a copy of the history.
+  /// Asks a neighbour that stays about the messages that it has not confirmed. It may have them from its saved log or from a copy of
+  /// the history, or may be about to request them.
   mutating func askHeir(_ slot: Int, now: Instant) {
-    for case let transfer? in places
-    where transfer.isOwn && transfer.phase == .complete && !transfer.satisfied.contains(slot) {
+    for case let transfer? in places where transfer.phase == .complete && !transfer.satisfied.contains(slot) {
       transfer.gone.remove(slot)
       transfer.audience.insert(slot)
       schedule(transfer, at: now)

@@ -336,9 +336,7 @@ extension Transfers {
         if transfer.isOwn, transfer.phase == .complete { keep(transfer, now: now) }
       }
       // Nobody pushes it any more, so the first neighbour that has some of it is asked.
-      if held > 0, transfer.phase == .receiving, transfer.parent == nil,
-        transfer.announcement?.hasWaited == true
-      {
+      if held > 0, transfer.phase == .receiving, transfer.parent == nil, transfer.needsRequest {
         seek(transfer, routes, now: now)
       }
       if flags & TransferHave.isPushed != 0, transfer.phase == .receiving, transfer.parent == slot {
