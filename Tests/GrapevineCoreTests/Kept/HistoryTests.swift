@@ -188,6 +188,45 @@ struct HistoryTests {
     #expect(world.members.allSatisfy { !$0.isRunning || $0.node.history.memory == 0 })
   }
 
+  @Test(arguments: [true, false], [true, false])
+  func `a leaving supplier waits for a copy only if no member that stays retains as much`(
+    isEqual: Bool, hasBegun: Bool
+  ) throws {
+    let supplier = try world.cluster(1, configuration: Use.skip.configuration)[0]
+    let other = try world.add(2, configuration: isEqual ? Use.skip.configuration : World.small)
+    world.join(other, [supplier.endpoint])
+    world.run(1_000)
+    try world.send(2_000, of: [1_000], from: supplier, every: 1)
+    let newcomer = try admit(Use.skip.configuration)
+    world.throttle(newcomer, bytesPerSecond: 200_000)
+    try #require(
+      world.run(5_000) { hasBegun ? newcomer.node.history.memory > 0 : newcomer.node.history.isFetching })
+    let peer = newcomer.node.history.download.map { newcomer.node.links[$0.slot].peer }
+    let leaver = peer == other.id.value ? other : supplier
+    let start = world.now
+    _ = try world.end(leaver)
+    #expect((world.now.since(start) < World.second) == isEqual)
+    world.run(60_000)
+    #expect(newcomer.node.keptUse.messages == 2_000)
+  }
+
+  /// After 40 s, a large message has left the table of transfers, and only the budget retains it.
+  @Test(arguments: [1_000, 40_000] as [UInt64], stride(from: 0, through: 500, by: 50).map { UInt64($0) })
+  func `the last holder of a large message stays until a newcomer has fetched it`(age: UInt64, pause: UInt64)
+    throws
+  {
+    world.latency = 50_000_000
+    let members = try world.cluster(2, configuration: Use.deliver.configuration)
+    let sent = try world.send(1, of: [300_000], from: members[1])
+    _ = try world.end(members[1])
+    world.run(age)
+    let newcomer = try admit(Use.deliver.configuration)
+    world.run(pause)
+    _ = try world.end(members[0])
+    world.run(1_000)
+    #expect(newcomer.payloads == sent)
+  }
+
   @Test func `a message that two copies bring is delivered once`() {
     var replay = HistoryReplay()
     for numbers in [1...2, 4...4] as [ClosedRange<UInt64>] {

@@ -47,6 +47,15 @@ extension Broadcasts {
     }
   }
 
+  /// Whether neighbours that stay offer the oldest messages of the history too, so that a new member can fetch it from them.
+  func isHistoryOffered(by heirs: SlotSet) -> Bool {
+    (0..<streams.placesUsed).allSatisfy { place in
+      let first: UInt64 = max(store[place].droppedHigh, store.cut(of: place).ofBudget) &+ 1
+      guard streams[place].level == .reliable, first <= streams[place].floor else { return true }
+      return heirs.contains { streams[place, on: $0].low <= first }
+    }
+  }
+
   /// Sends a new neighbour the latest messages at once: it may close the link again before it has requested them.
   func handOver(to slot: Int, now: Instant) {
     for place in 0..<streams.placesUsed where streams[place].level == .reliable {

@@ -36,10 +36,12 @@ extension Node {
   /// Whether members that stay have the messages of the log, if there is anybody.
   ///
   /// Neighbours that leave too may disconnect before they have forwarded a message, and a full member drops its youngest
-  /// neighbours for newcomers. Then another neighbour is looked for.
+  /// neighbours for newcomers. Then another neighbour is looked for. A new member says that it stays only when it needs no more
+  /// history from here. So this node waits for every neighbour's answer, unless members that stay offer the same history.
   func isInherited(now: Instant) -> Bool {
     guard mayHaveHeirs(now: now) else { return isLaneHandedOver(heirs: nil) }
     return broadcasts.isInherited(by: heirLinks) && isLaneHandedOver(heirs: heirLinks)
+      && ((askedLinks - heirs.staying - heirs.leaving).isEmpty || broadcasts.isHistoryOffered(by: heirLinks))
   }
 
   private func mayHaveHeirs(now: Instant) -> Bool {
