@@ -153,4 +153,24 @@ struct TransferSourceTests {
     // The oldest large message does not wait until the small messages have passed.
     #expect(try #require(reader.deliveries.firstIndex { $0.payload.count > 2_000 }) < 400)
   }
+
+  @Test func `a member with more holes than fit into a request asks for more in each round trip`() throws {
+    world.latency = 100_000_000
+    let members = try world.cluster(2, configuration: World.roomy)
+    // The congestion window grows, so that the next message is sent at once.
+    try world.send(1, of: [4 << 20], from: members[0])
+    world.run(10_000)
+    let (start, requests) = (world.now, members[1].counters.transferRequests)
+    var count = 0
+    world.isLost = { packet in
+      guard packet.bytes.count > 1_000, members[0].counters.fragmentsRepaired == 0 else { return false }
+      count += 1
+      return count.isMultiple(of: 2)
+    }
+    try world.send(1, of: [1 << 20], from: members[0])
+    try #require(world.run(20_000) { members[1].deliveries.count == 2 })
+    let rounds = members[1].counters.transferRequests - requests
+    // The timeout of a request is over two round trips.
+    #expect(rounds >= 4 && world.now.since(start) < (rounds + 1) * 3 * world.latency)
+  }
 }
