@@ -26,8 +26,11 @@ extension Broadcasts {
     store.findCuts(limit: limit, contents: contents, streams)
   }
 
-  func save(_ contents: [KeptContent], run: UInt64, now: Instant, to output: SavedLogWriter.Output) -> Bool {
-    store.save(contents, run: run, streams, now: now, to: output)
+  func save(
+    _ contents: [KeptContent], held: [EvictedHeldMessage], run: UInt64, now: Instant,
+    to output: SavedLogWriter.Output
+  ) -> Bool {
+    store.save(contents, held: held, run: run, streams, now: now, to: output)
   }
 
   func saveHistory(

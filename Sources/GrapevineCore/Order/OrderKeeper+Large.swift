@@ -61,6 +61,16 @@ extension OrderKeeper {
     return true
   }
 
+  /// Returns a held message as it was received; nil for a message of another topic, of which only the head is held.
+  func receivedBytes(at place: Int) -> [UInt8]? {
+    guard !held[place].isGhost else { return nil }
+    var bytes: [UInt8] = Array(held.payload(place))
+    if let long = contents[held[place].name], long.longBytes > 0, let body = long.content {
+      bytes += body.bytes
+    }
+    return bytes
+  }
+
   /// Returns the content that a held message waits for after its dependencies; nil unless it is a large
   /// message with pending content.
   func missingContent(_ waiting: HeldMessage) -> MessageName? {

@@ -27,4 +27,20 @@ struct UnhandledMessageTests {
     #expect(next.payloads == unread && next.deliveries.map(\.sequence) == Array(6...15) && next.gaps.isEmpty)
     #expect(members[2].payloads == read.union(unread) && members[2].gaps.isEmpty)
   }
+
+  @Test func `a restart keeps messages that wait for their order after every log has evicted them`() throws {
+    let members = try world.cluster(3, configuration: World.roomy)
+    // The content of the large message reaches nobody. Its fragments are the only datagrams with a run of its bytes.
+    world.isLost = { $0.bytes.contains([UInt8](repeating: 0xab, count: 100)) }
+    try world.broadcast(bytes: [UInt8](repeating: 0xab, count: 300_000), from: members[0], order: .fifo)
+    let held = try world.send(4, of: [100, 5_000], from: members[0], order: .fifo)
+    world.run(500)
+    world.crash(members[0])
+    try world.send(5_000, of: [1_000], from: members[2], every: 0)
+    world.run(1_000)
+    try #require(members[1].node.evictedHeldMessages.count == 5)
+    let next = try world.resume(try world.end(members[1]), at: members[2])
+    world.run(130_000)
+    #expect(next.payloads == held)
+  }
 }

@@ -21,7 +21,7 @@ struct RestoreTests {
       broadcasts.store.evictOldest(broadcasts.streams)
     }
     var copy: ArraySlice<UInt8> = []
-    _ = neighbour.store.save([], run: 0, neighbour.streams, now: parts.now) {
+    _ = neighbour.store.save([], held: [], run: 0, neighbour.streams, now: parts.now) {
       copy += $0
       return true
     }

@@ -49,6 +49,30 @@ extension Node {
   }
 }
 
+/// A message that waits for its order, and that has meanwhile left the log and the archive.
+struct EvictedHeldMessage {
+  var source: MessageSource
+  var payload: [UInt8]
+}
+
+extension Node {
+  /// The messages that only the hold-back buffer still has, oldest first. A saved log includes them.
+  var evictedHeldMessages: [EvictedHeldMessage] {
+    var messages: [EvictedHeldMessage] = []
+    var next: Int? = order.held.oldest
+    while let index = next {
+      next = order.held.newer(than: index)
+      let source: MessageSource = order.held[index].source
+      guard let place = broadcasts.streams.place(of: source.name.origin, .reliable),
+        broadcasts.message(source.name.sequence, of: place) == nil,
+        let payload = order.receivedBytes(at: index)
+      else { continue }
+      messages.append(EvictedHeldMessage(source: source, payload: payload))
+    }
+    return messages
+  }
+}
+
 extension Broadcasts {
   /// Returns the last message before a stream's first hole, or 0 when it is not here. The queued messages fill holes.
   func lastKept(of place: Int) -> UInt64 {

@@ -3,7 +3,8 @@
 extension MessageStore {
   /// Writes all messages, the oldest first, and returns whether the output took them.
   func save(
-    _ contents: [KeptContent], run: UInt64, _ streams: borrowing StreamTable, now: Instant,
+    _ contents: [KeptContent], held: [EvictedHeldMessage], run: UInt64, _ streams: borrowing StreamTable,
+    now: Instant,
     to output: SavedLogWriter.Output
   ) -> Bool {
     guard var writer = SavedLogWriter(run: run, to: output) else { return false }
@@ -14,6 +15,12 @@ extension MessageStore {
       else {
         return false
       }
+    }
+    for message in held {
+      let record: SavedRecord = SavedRecord(
+        kind: .message, name: message.source.name, age: message.source.arrival.sentAt.leastUnits(until: now),
+        detail: message.source.hops, isTagged: true)
+      guard message.payload.withUnsafeBytes({ writer.write(record, $0, to: output) }) else { return false }
     }
     func copy(_ record: MessageArchive.Record, _ payload: UnsafeRawBufferPointer) -> Bool {
       let saved: SavedRecord = SavedRecord(

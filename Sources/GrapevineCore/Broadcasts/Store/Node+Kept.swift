@@ -106,7 +106,9 @@ extension Node {
   func saveLog(run: UInt64, newest limit: Int? = nil, now: Instant, to output: SavedLogWriter.Output) -> Bool
   {
     let contents: [KeptContent] = keptContents
-    guard let limit else { return broadcasts.save(contents, run: run, now: now, to: output) }
+    guard let limit else {
+      return broadcasts.save(contents, held: evictedHeldMessages, run: run, now: now, to: output)
+    }
     let cuts: [HistoryCut] = broadcasts.cuts(limit: limit, contents: contents)
     return broadcasts.saveHistory(after: cuts, contents, run: run, now: now, to: output)
   }
