@@ -86,8 +86,9 @@ struct OrderGapVerdict {
   /// Returns when the delivered message can first have reached the member. Its wait cannot begin before that.
   private func earliestArrival(at gap: ReportedOrderGap) -> Instant {
     let life: MemberLife = history.lives[gap.life]
-    let sentAt: Instant =
-      (gap.earliest ?? streams[gap.missing.origin]?.first).map { history.messages[$0].sentAt } ?? Instant()
+    // The missing message may be internal too, and leave as soon as its sender's first message is queued.
+    let first: Instant? = streams[gap.missing.origin]?.first.map { history.messages[$0].queuedAt }
+    let sentAt: Instant = gap.earliest.map { history.messages[$0].sentAt } ?? first ?? Instant()
     let start: Instant? = life.runs.map { history.runs[$0].start }.last { $0 <= gap.time }
     let pause: Outage? = history.outages.first { $0.member == life.member && $0.time.contains(sentAt) }
     return max(sentAt, start ?? sentAt, pause?.time.upperBound ?? sentAt)

@@ -166,6 +166,19 @@ struct TimingOracleTests {
     #expect(cluster.broken == (hasWaited ? [] : [.needlessOrderGap]))
   }
 
+  @Test(arguments: [false, true]) func `internal messages may wait from when the first message is queued`(
+    hasWaited: Bool
+  ) {
+    cluster.limits.configuration.order.patience = .seconds(1)
+    let ids = (1...3).map { MessageID(origin: MemberID(7), sequence: $0) }
+    cluster.ledger.didPass(ids[1], without: ids[0], at: 1, time: Instant(second: hasWaited ? 11.5 : 10.5))
+    cluster.ledger.didSend(
+      ids[2], Burst.Message(length: 100, topic: 0, order: .causal), from: 0,
+      waiting: Instant(second: 10)...Instant(second: 20))
+    for member in 1...2 { cluster.deliver(0, to: member, at: 20) }
+    #expect(cluster.broken.contains(.needlessOrderGap) == !hasWaited)
+  }
+
   @Test(arguments: [0, 1]) func `a lost message excuses no orderGap about a later message`(missing: Int) {
     for _ in 0...2 { cluster.send(100, at: 10, order: .causal, reaching: [2]) }
     cluster.lose(0, at: 10.5)
