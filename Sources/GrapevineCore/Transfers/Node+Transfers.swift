@@ -138,7 +138,7 @@ extension Node {
     {
       let (entry, isWanted): (LoggedMessage?, Bool) = (longEntry(for: head), kind == MessageKind.want)
       if let entry, isWanted { _ = offer(entry, to: slot, now: now) }
-      // A request follows a neighbour's question, and a leaving node must still be there for it.
+      // A neighbour's HAVE may precede its request, and a leaving node must still be there for that request.
       let isNeeded: Bool = isWanted || kind == MessageKind.have && lifecycle == .leaving
       status = entry != nil || offerKept(head, to: slot, isWanted: isNeeded, now: now) ? .logged : .gone
       // A copy of the history may still bring it.

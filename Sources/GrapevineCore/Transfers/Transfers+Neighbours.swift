@@ -66,8 +66,8 @@ extension Transfers {
       guard let transfer, transfer.phase == .complete else { return false }
       let awaited: SlotSet = transfer.wasConfirmed ? routes.up - routes.leftBehind : routes.up
       guard !transfer.isOwn else { return !(awaited - transfer.satisfied - transfer.gone).isEmpty }
-      guard transfer.head.origin != identity else { return !transfer.fetchers.isEmpty }
-      return !(transfer.fetchers & heirs).isEmpty && (transfer.satisfied & heirs).isEmpty
+      let fetchers: SlotSet = transfer.head.origin == identity ? transfer.fetchers : transfer.fetchers & heirs
+      return !fetchers.isEmpty && (transfer.satisfied & heirs).isEmpty
     }
   }
 

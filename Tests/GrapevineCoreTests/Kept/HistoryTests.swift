@@ -227,6 +227,26 @@ struct HistoryTests {
     #expect(newcomer.payloads == sent)
   }
 
+  @Test(arguments: [0, 1], stride(from: 0, through: 500, by: 100).map { UInt64($0) })
+  func `a member does not stay for a slow newcomer if others retain its large message`(
+    leaver: Int, pause: UInt64
+  )
+    throws
+  {
+    world.latency = 20_000_000
+    let members = try world.cluster(3, configuration: Use.deliver.configuration)
+    let sent = try world.send(1, of: [2_000_000], from: members[0])
+    world.run(40_000)
+    let newcomer = try admit(Use.deliver.configuration)
+    world.throttle(newcomer, bytesPerSecond: 200_000)
+    world.run(pause)
+    let start = world.now
+    _ = try world.end(members[leaver])
+    #expect(world.now.since(start) < World.second)
+    world.run(60_000)
+    #expect(newcomer.payloads == sent)
+  }
+
   @Test func `a message that two copies bring is delivered once`() {
     var replay = HistoryReplay()
     for numbers in [1...2, 4...4] as [ClosedRange<UInt64>] {

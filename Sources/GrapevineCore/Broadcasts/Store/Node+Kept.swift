@@ -88,7 +88,10 @@ extension Node {
   /// - Parameter isWanted: Whether the neighbour requests it. It then returns to the table of transfers, if there is room.
   mutating func offerKept(_ head: TransferHead, to slot: Int, isWanted: Bool, now: Instant) -> Bool {
     guard let content = broadcasts.store.fetchContent(head) else { return false }
-    if isWanted, transfers.offer(content, to: slot, routes, now: now) { broadcasts.store.removeContent(head) }
+    guard isWanted, transfers.offer(content, to: slot, routes, now: now) else { return true }
+    broadcasts.store.removeContent(head)
+    // A leaving node need not wait for this neighbour if a member that stays has the message too.
+    for heir in heirs.staying { transfers.askHeir(heir, now: now) }
     return true
   }
 
