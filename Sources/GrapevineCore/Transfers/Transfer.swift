@@ -168,8 +168,6 @@ final class Transfer {
   /// The highest fragment received, and how far a pending WANT asks.
   var highest = -1
   var wantEnd = 0
-  /// The last fragment of the last WANT, if that had no room for all missing fragments. The next WANT follows its arrival.
-  var lastOfTruncatedWant: Int?
   /// Whether the parent has pushed all of it. Missing fragments were lost then.
   var isPushed = false
   /// Whether rows of parity are received.

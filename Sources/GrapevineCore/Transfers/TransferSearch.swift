@@ -12,6 +12,8 @@ struct TransferSearch {
   var nextPolled: Int = 0
   /// Whether a slow parent was stopped, and the new parent has not been asked for the rest yet. No rate is measured meanwhile.
   var isSwitching: Bool = false
+  /// The last fragment of the last WANT, if that had no room for all missing fragments. The next WANT follows its arrival.
+  var lastOfTruncatedWant: Int?
   /// Whether a link has ended to a neighbour that had more of it.
   private(set) var hasLostSource: Bool = false
   /// Whether such a neighbour had all of it.

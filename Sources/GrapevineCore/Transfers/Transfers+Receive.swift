@@ -148,7 +148,7 @@ extension Transfers {
       schedule(transfer, at: sampleEnd(of: transfer, routes))
     }
     if index > transfer.highest { transfer.highest = index }
-    if index == transfer.lastOfTruncatedWant { transfer.askAt = now }
+    if index == transfer.search.lastOfTruncatedWant { transfer.askAt = now }
     (transfer.lastNew, progressAt) = (now, now)
     if transfer.search.turns.count > 0 { (transfer.search.turns, transfer.search.tried) = (Retry(), []) }
     let block = index / ErasureCode.blockLength

@@ -115,7 +115,7 @@ extension Transfers {
       count += 1
     }
     writer.overwrite(at: countAt, with: count)
-    transfer.lastOfTruncatedWant = index < end ? position - 1 : nil
+    transfer.search.lastOfTruncatedWant = index < end ? position - 1 : nil
   }
 
   /// Writes one fragment, or one row of parity, if there is any and it fits.
