@@ -219,8 +219,10 @@ extension Node {
       }
     case MessageKind.challenge:
       let challenge = try Challenge(from: &cursor)
-      guard isExpected(challenge, at: source, now: now, into: &effects) else { return }
-      links.onChallenge(challenge, from: source, now: now, counters: &counters, into: &effects)
+      guard isExpected(challenge, at: source, now: now, into: &effects),
+        let slot = links.onChallenge(challenge, from: source, now: now, counters: &counters, into: &effects)
+      else { return }
+      broadcasts.streams.keepStarts(for: slot)
     case MessageKind.connect:
       let connect = try Connect(from: &cursor)
       guard connect.sender != identity.value else {

@@ -10,7 +10,7 @@ struct MemberPast {
   /// node's clock stands still while the machine sleeps (clock_gettime(2), CLOCK_MONOTONIC).
   private var clockOffset: Nanoseconds?
   private var slept: Nanoseconds = 0
-  /// The links that this member opened before it first joined. Their start numbers count.
+  /// The links that formed before this member first joined. Their start numbers count.
   private(set) var firstLinks: SlotSet = []
   /// Whether this run has taken start numbers from a meeting, so that history may be younger than its join.
   var hasMet: Bool = false
@@ -44,7 +44,7 @@ struct MemberPast {
   mutating func didGainNeighbour() { hasHadNeighbours = true }
   mutating func didMeetOwnFuture() { isOvertaken = true }
 
-  /// Records a link that this node has opened.
+  /// Records a new link.
   mutating func didLink(_ slot: Int) { if isNewcomer { firstLinks.insert(slot) } }
 
   mutating func linkDown(_ slot: Int) { firstLinks.remove(slot) }

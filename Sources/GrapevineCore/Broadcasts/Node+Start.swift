@@ -1,19 +1,19 @@
 // Where a member's streams begin: the messages up to a stream's start are history, and all later ones are delivered or reported.
 //
-// A start rises to a number that a neighbour knew when it accepted this newcomer, to one that is known here on connecting, to
+// A start rises to a number that a neighbour knew during its handshake with this newcomer, to one that is known here on connecting, to
 // one whose age proves that it was sent before the member first joined, or to one that another cluster knew when the two met.
 
 extension Node {
   /// Prepares the start numbers and the dropped floors of a new link.
   mutating func beginFloors(on slot: Int, now: Instant) {
-    let isOurs: Bool = links[slot].handshake.isOurs
-    if isOurs { broadcasts.past.didLink(slot) }
+    broadcasts.past.didLink(slot)
     findHistory()
     if broadcasts.store.nextUnhandled != nil { history.unhandledAt = now }
     if broadcasts.past.isReturning { broadcasts.seekUnhandled(on: slot, links, now: now) }
     guard links[slot].level >= .release5 else { return }
+    let handshake: LinkHandshake = links[slot].handshake
     let hasStarts: Bool =
-      !isOurs && broadcasts.streams.keepStarts(for: slot, cookie: links[slot].handshake.cookie, now: now)
+      !handshake.isOurs && broadcasts.streams.keepStarts(for: slot, accepting: handshake.cookie, now: now)
     broadcasts.streams.dropped.linkUp(slot, areStarts: hasStarts)
   }
 
@@ -64,7 +64,7 @@ extension Node {
     guard links[slot].level < .release5 else { return max(aged, entry.start) }
     // A released member names no start. As for its own newcomers, the first number that it announces counts.
     let isFirst: Bool = isJustConnected(now: now) && broadcasts.streams.highestKnown(of: entry.origin) == 0
-    return isFirst ? high : 0
+    return isFirst && links[slot].handshake.isOurs ? high : aged
   }
 
   /// Returns the latest time at which a message can have been sent, also one that never arrived here.

@@ -1,10 +1,11 @@
 // The start numbers that a newcomer gets from its first neighbour.
 //
-// A member accepts a link before the other end can be connected through it. So the messages that it knows of at that moment were
-// sent before the other end joined, however late a digest names them. That holds for the first time that it accepts a CONNECT. A
-// copy may arrive after the link was closed here, while the other end has long been connected through it.
+// Each end of a link sends one last handshake message: CONNECT or ACCEPT. The other end cannot join through the link before that
+// message arrives. So the messages that a member knows of when it sends it were sent before the other end joined, however late a digest
+// names them. For ACCEPT, that holds only the first time that the member accepts a CONNECT. A copy of the CONNECT may arrive after the
+// link was closed here, while the other end has long been connected through it.
 
-/// For each link that this node has just accepted, the highest number that it knew of each stream at that moment.
+/// For each new link, the highest number that this node knew of each stream when it sent CONNECT or ACCEPT.
 struct LinkStarts {
   /// By slot, and by the index of the stream.
   private var numbers: [Int: [UInt64]] = [:]

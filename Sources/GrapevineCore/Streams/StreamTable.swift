@@ -394,10 +394,16 @@ extension StreamTable {
   }
 
   /// Keeps the start numbers for a link that this node has just accepted, and returns whether they are valid.
-  mutating func keepStarts(for slot: Int, cookie: UInt64, now: Instant) -> Bool {
-    guard starts.isFirst(cookie: cookie, now: now) else { return false }
+  mutating func keepStarts(for slot: Int, accepting cookie: UInt64, now: Instant) -> Bool {
+    let isFirst: Bool = starts.isFirst(cookie: cookie, now: now)
+    // The slot may still have the numbers of a handshake that this node began and abandoned.
+    if isFirst { keepStarts(for: slot) } else { starts.release(slot) }
+    return isFirst
+  }
+
+  /// Keeps the highest known numbers as the start numbers of a link that the other end cannot use yet.
+  mutating func keepStarts(for slot: Int) {
     starts.keep((0..<placesUsed).map { highestKnown($0) }, for: slot)
-    return true
   }
 
   /// Releases the start numbers of a link that has confirmed all streams.

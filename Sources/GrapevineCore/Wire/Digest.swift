@@ -26,7 +26,7 @@ struct DigestEntry: Equatable {
   var isUnsupplied: Bool = false
   /// How long ago the message `low` was sent at least, in units of `CoarseTime`; 0 when that is not stated.
   var age: UInt32 = 0
-  /// The highest number that the sender knew when it accepted the link; 0 when that is not stated.
+  /// The highest number that the sender knew when it sent CONNECT or ACCEPT on the link; 0 when that is not stated.
   var start: UInt64 = 0
   /// Where the history for newcomers begins; zeros when that is not stated.
   var history: HistoryCut = HistoryCut()

@@ -41,6 +41,41 @@ struct HistoryTests {
       newcomer.historyCount == newcomer.deliveries.count && newcomer.payloads.count == newcomer.historyCount)
   }
 
+  /// Lets a member open the first link of a newcomer, as when the newcomer has replaced that member's contact.
+  private func dial(newcomer configuration: Configuration, from member: Member) throws -> Member {
+    let newcomer = try world.add(9, configuration: configuration)
+    world.join(newcomer, [World.endpoint(8)])
+    _ = member.node.links.greet(newcomer.endpoint, peer: newcomer.id.value, need: .high, now: world.now)
+    world.settle(member)
+    try #require(world.run(5_000) { newcomer.node.lifecycle == .connected })
+    return newcomer
+  }
+
+  @Test(arguments: Use.allCases)
+  func `a newcomer fetches only the last 4 MiB when another member opens its first link`(use: Use) throws {
+    let members = try world.cluster(2, configuration: use.configuration)
+    try world.send(200, of: [50_000], from: members[0], every: 20)
+    let newcomer = try dial(newcomer: use.configuration, from: members[1])
+    world.run(20_000)
+    #expect(newcomer.node.keptUse.messages == (4 << 20) / 50_100 && newcomer.gaps.isEmpty)
+    #expect(newcomer.historyCount == newcomer.deliveries.count)
+  }
+
+  @Test func `messages are no history if a newcomer has joined before its neighbour learns of that`() throws {
+    let members = try world.cluster(2, configuration: Use.skip.configuration)
+    try world.send(10, of: [100], from: members[0])
+    // The newcomer's ACCEPT is lost.
+    world.isLost = { [world] in
+      $0.source == World.endpoint(9) && world.members[2].node.lifecycle == .connected
+    }
+    let newcomer = try dial(newcomer: Use.skip.configuration, from: members[1])
+    let new = try world.send(10, of: [100], from: members[0])
+    try #require(members[1].node.links.up.count == 1 && members[1].payloads.isSuperset(of: new))
+    world.isLost = { _ in false }
+    world.run(20_000)
+    #expect(newcomer.payloads == new && newcomer.gaps.isEmpty)
+  }
+
   @Test func `new messages leave no hole in the history that a newcomer is fetching`() throws {
     let members = try world.cluster(2, configuration: Use.deliver.configuration)
     try world.send(70, of: [50_000], from: members[0], every: 20)

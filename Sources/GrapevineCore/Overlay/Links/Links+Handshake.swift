@@ -96,21 +96,23 @@ extension Links {
   }
 
   /// CHALLENGE: the greeted member is there; asks it to become a neighbour, unless it is one at another address.
+  ///
+  /// - Returns: The slot of the handshake, if this sent CONNECT.
   mutating func onChallenge(
     _ challenge: Challenge, from source: Endpoint, now: Instant, counters: inout Counters,
     into effects: inout Effects
-  ) {
+  ) -> Int? {
     guard let slot = slot(of: source), links[slot].phase == .greeting,
       links[slot].handshake.nonce == challenge.nonce
     else {
       counters.droppedUnproven &+= 1
-      return
+      return nil
     }
     contacts.didAnswer(challenge.sender, at: source)
     guard !isNeighbour(challenge.sender) else {
       links.free(slot)
       passive.remove(source)
-      return
+      return nil
     }
     links[slot].phase = .connecting
     links[slot].handshake.cookie = challenge.cookie
@@ -119,6 +121,7 @@ extension Links {
     links[slot].handshake.attempts.reset()
     links[slot].handshake.nextAttempt = now
     attempt(slot, now: now, counters: &counters, into: &effects)
+    return slot
   }
 
   /// CONNECT: checks that the asker has proven its address, and that nothing is under way with it already.
