@@ -24,9 +24,6 @@ package enum OracleException: String, CaseIterable, Sendable {
   /// The neighbour was within one maximum-size message of its retention limit. It evicts whole messages, also to reorder its log.
   /// Or it is a new member, and has fetched a whole history of 4 MiB that ends just before the message.
   case nearRetentionLimit = "retention: near the limit"
-  /// The neighbour's `keptBytes` is used up, and the message is a large one from before it joined. Large messages that arrive in a
-  /// copy of the history count against that limit, and are not retained beyond it for `transfers.linger`.
-  case largeHistory = "retention: large history"
   /// A crash, a pause or a partition interrupted a new neighbour's fetch of its history.
   case interruptedHistory = "history: fetch interrupted"
 

@@ -155,11 +155,6 @@ struct LogWitness {
     guard hasRoom(for: message, at: neighbour, margin: MessagePlan.longest + fetched) else {
       return GapFinding(exceptions: [.nearRetentionLimit])
     }
-    if isLargeHistory(message, at: neighbour),
-      !fitsBudget(message, at: neighbour, margin: MessagePlan.longest + fetched)
-    {
-      return GapFinding(exceptions: [.largeHistory])
-    }
     return exception.map { GapFinding(exceptions: [$0]) }
       ?? GapFinding(fault: "its neighbour \(neighbour) \(fault)")
   }
@@ -176,23 +171,6 @@ struct LogWitness {
     }
   }
 
-  /// Whether a large message may have reached a member in a copy of the history, and not as a transfer. Only transfers linger.
-  private func isLargeHistory(_ message: Int, at member: Int) -> Bool {
-    guard ledger.history.messages[message].shape.length > plan.configuration.loggedLimit,
-      plan.members[member].keptBytes != nil, let life = ledger.life(of: member)
-    else { return false }
-    return !ledger.history.isAfterJoin(message, of: life)
-  }
-
-  /// Whether a member's `keptBytes` covers a message, with some bytes to spare.
-  private func fitsBudget(_ message: Int, at member: Int, margin: Int) -> Bool {
-    guard let use = simulation.keptUse(of: member), let budget = plan.members[member].keptBytes else {
-      return false
-    }
-    return simulation.now.since(ledger.history.messages[message].sentAt) < Self.lifetime
-      && use.bytes + margin < min(budget, plan.members[member].agent?.budget ?? .max)
-  }
-
   /// Whether a member could keep a message beside all that it has.
   ///
   /// - Parameter margin: The bytes of its retention limit that must be free.
@@ -200,7 +178,11 @@ struct LogWitness {
     guard let use = simulation.keptUse(of: member) else { return false }
     let (sent, limits): (SentMessage, Configuration) = (ledger.history.messages[message], plan.configuration)
     let age: Nanoseconds = simulation.now.since(sent.sentAt)
-    if fitsBudget(message, at: member, margin: margin) { return true }
+    if let budget = plan.members[member].keptBytes, age < Self.lifetime,
+      use.bytes + margin < min(budget, plan.members[member].agent?.budget ?? .max)
+    {
+      return true
+    }
     // A log leaves the end of its ring unused. To move a needed message to its end, it evicts others for a copy.
     let copy: Int = margin >= MessagePlan.longest ? limits.loggedLimit : 0
     let isInLog: Bool =

@@ -108,6 +108,15 @@ extension Transfers {
     return offer(place, to: slot, routes, now: now) != nil
   }
 
+  /// Retains a message from a copy of the history as long as a transferred message, and returns whether there was room.
+  mutating func retain(_ kept: KeptContent, now: Instant) -> Bool {
+    guard place(of: kept.head.origin, kept.head.number) == nil, hasRoom(for: kept.head),
+      let place = adopt(kept, now: now), let transfer = places[place]
+    else { return false }
+    schedule(transfer, at: transfer.endsAt)
+    return true
+  }
+
   private mutating func offer(_ place: Int, to slot: Int, _ routes: Routes, now: Instant) -> Announcement? {
     guard let transfer = places[place] else { return nil }
     transfer.keep(for: SlotSet(slot), routes)

@@ -76,6 +76,19 @@ struct HistoryTests {
     #expect(newcomer.payloads == new && newcomer.gaps.isEmpty)
   }
 
+  @Test func `large messages of a copy are retained beyond the budget, like transferred messages`() throws {
+    let members = try world.cluster(2, configuration: Use.skip.configuration)
+    try world.send(5, of: [400_000], from: members[0], every: 20)
+    let newcomer = try admit(Use.skip.configuration.keeping(1 << 20))
+    func retained() -> [UInt64] {
+      (1...5).filter { newcomer.node.keeps(MessageID(origin: members[0].id, sequence: $0), isLarge: true) }
+    }
+    world.run(20_000)
+    #expect(retained() == [1, 2, 3, 4, 5])
+    world.run(20_000)
+    #expect(retained() == [4, 5])
+  }
+
   @Test func `new messages leave no hole in the history that a newcomer is fetching`() throws {
     let members = try world.cluster(2, configuration: Use.deliver.configuration)
     try world.send(70, of: [50_000], from: members[0], every: 20)

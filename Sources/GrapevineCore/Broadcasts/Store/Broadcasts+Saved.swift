@@ -27,11 +27,13 @@ extension Broadcasts {
   ///
   /// - Parameters:
   ///   - age: How long ago the log was written.
+  ///   - takeContent: Offered each large message, and returns whether it retains that message itself.
   ///   - didAdd: Told each message that was not here.
   /// - Returns: Whether the log was intact.
   mutating func restore(
     _ reader: inout SavedLogReader, age: LogAge, from input: SavedLogReader.Input, _ links: borrowing Links,
-    now: Instant, didAdd: (MessageName) -> Void = { _ in }
+    now: Instant, takeContent: (KeptContent) -> Bool = { _ in false },
+    didAdd: (MessageName) -> Void = { _ in }
   ) -> Bool {
     var restored: [UInt64: RestoredNumbers] = [:]
     // By origin, the numbers that an earlier run has handled. A neighbour's copy has none.
@@ -74,7 +76,10 @@ extension Broadcasts {
         restored[record.name.origin]?.didRead(record.name.sequence)
         guard !hadArchive || !store.hasArchived(record.name) else { continue }
         if add(record, UnsafeRawBufferPointer(bytes), sentAt, links) { didAdd(record.name) }
-      case .content: if isTaken { add(record, memory, sentAt, links) }
+      case .content:
+        if isTaken, let content = content(record, memory, sentAt, links), !takeContent(content) {
+          store.keep(content, streams)
+        }
       }
       withExtendedLifetime(memory) {}
     }
@@ -166,19 +171,16 @@ extension Broadcasts {
     return false
   }
 
-  private mutating func add(
+  /// Returns a saved large message; nil when only another configuration could send it.
+  private func content(
     _ record: SavedRecord, _ content: LargeContent, _ sentAt: CoarseTime, _ links: borrowing Links
-  ) {
+  ) -> KeptContent? {
     guard content.count <= links.configuration.transfers?.limit ?? 0, TransferHead.units ~= record.detail
-    else {
-      return
-    }
+    else { return nil }
     let head: TransferHead = TransferHead(
       origin: record.name.origin, number: UInt32(truncatingIfNeeded: record.name.sequence),
       length: UInt32(content.count), unit: record.detail)
-    store.keep(
-      KeptContent(
-        head: head, sequence: record.name.sequence, isTagged: record.isTagged, sentAt: sentAt,
-        content: content), streams)
+    return KeptContent(
+      head: head, sequence: record.name.sequence, isTagged: record.isTagged, sentAt: sentAt, content: content)
   }
 }
