@@ -22,6 +22,9 @@ struct Stream: BitwiseCopyable {
   /// See `StreamFloor`.
   var floor: UInt64 { @inline(__always) get { settled.value } }
   var ahead: UInt32 { @inline(__always) get { settled.ahead } }
+
+  /// Whether this run or an earlier run has received a message above the floor.
+  var hasHole: Bool { @inline(__always) get { ahead > 0 || recalledHigh > floor } }
 }
 
 /// The messages of a stream that a neighbour holds, as far as it announced or sent them. There is one for

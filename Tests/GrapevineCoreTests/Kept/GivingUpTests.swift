@@ -104,6 +104,53 @@ struct GivingUpTests {
     expect(members[0].node.cause(ofGapFrom: members[1].id) == ("m2", false))
   }
 
+  /// Kills a reader and cuts the sender off, when only these two have the messages 2 to 4 and the reader has not handled them.
+  ///
+  /// - Returns: The sender, and a function that restarts the reader.
+  private func killOnlyReader() throws -> (sender: Member, restart: () throws -> Member) {
+    let members = try (1...3).map { try start($0) }
+    let (sender, reader) = (members[1], members[2])
+    world.run(10_000)
+    try world.send(1, of: [100], from: sender, every: 100)
+    let taken = reader.node.takenMessages(without: [])
+    world.isolate(members[0])
+    try world.send(3, of: [100], from: sender, every: 20)
+    world.crash(reader)
+    world.isolate(sender)
+    world.run(30_000)
+    func restart() throws -> Member {
+      let next = try world.add(3, id: 2_000, configuration: reader.node.configuration)
+      next.node.recall(taken, memberFor: 60 * World.second, killedFor: nil, now: world.now)
+      next.node.broadcasts.streams.recall(high: 4, of: 2)
+      world.join(next, [World.endpoint(1)])
+      return next
+    }
+    return (sender, restart)
+  }
+
+  @Test(arguments: [true, false])
+  func `messages that only a killed reader received are reported soon after their sender's restart`(
+    isSenderFirst: Bool
+  ) throws {
+    let (sender, restart) = try killOnlyReader()
+    world.crash(sender)
+    world.isLost = { _ in false }
+    if isSenderFirst { _ = try start(2, run: 1_000) }
+    let reader = try restart()
+    world.run(2_000)
+    if !isSenderFirst { _ = try start(2, run: 1_000) }
+    #expect(world.run(12_000) { reader.gaps.count == 1 })
+  }
+
+  @Test func `messages that only a killed reader received still arrive after their sender's cut`() throws {
+    let reader = try killOnlyReader().restart()
+    world.run(60_000)
+    world.isLost = { _ in false }
+    world.run(25_000)
+    #expect(reader.deliveries.map(\.sequence).sorted() == [2, 3, 4])
+    #expect(world.members.allSatisfy { $0.gaps.isEmpty })
+  }
+
   @Test(
     arguments: [(900, true, 120), (20_000, true, 120), (900, false, 60), (20_000, false, 30)]
       as [(Int, Bool, UInt64)])

@@ -101,10 +101,18 @@ extension Broadcasts {
     }
     entry.write(to: &writer)
     let rangesAt = writer.count - 1
-    guard stream.ahead > 0, pending == nil else { return }
+    guard stream.hasHole, pending == nil else { return }
     var position = stream.floor
     var ranges: UInt8 = 0
-    while ranges < UInt8(DigestEntry.rangesLimit), writer.remaining >= DigestEntry.rangeLimit {
+    if stream.ahead == 0 {
+      // Only an earlier run received these messages. Neighbours must look for them too, since they may know that the sender is gone.
+      let high: UInt64 = min(stream.recalledHigh, position &+ streams.windows.width / 2)
+      SequenceRange(first: high, last: high).write(after: &position, to: &writer)
+      ranges = 1
+    }
+    while stream.ahead > 0, ranges < UInt8(DigestEntry.rangesLimit),
+      writer.remaining >= DigestEntry.rangeLimit
+    {
       // The other end asks for no message beyond the last range, so that is always the highest.
       let isLast: Bool =
         ranges + 1 == DigestEntry.rangesLimit || writer.remaining < 2 * DigestEntry.rangeLimit

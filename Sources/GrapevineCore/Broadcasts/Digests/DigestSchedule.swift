@@ -61,7 +61,7 @@ struct DigestSchedule: ~Copyable {
       digestAt: now, digestBy: now, asks: true, confirmationDelay: pace.usual, confirmedAt: now)
     sets.removeAll(on: slot, below: streams.placesUsed)
     for place in 0..<streams.placesUsed where streams[place].level == .reliable {
-      if streams[place].floor > 0 || streams[place].ahead > 0 { sets.insert(place, .dirty, on: slot) }
+      if streams[place].floor > 0 || streams[place].hasHole { sets.insert(place, .dirty, on: slot) }
     }
   }
 
@@ -237,7 +237,7 @@ extension DigestSchedule {
   @inline(__always)
   func isUnconfirmed(_ place: Int, on slot: Int, _ streams: borrowing StreamTable, now: Instant) -> Bool {
     let (theirs, floor): (LinkProgress, UInt64) = (streams[place, on: slot], streams[place].floor)
-    return theirs.floor < floor || streams[place].ahead > 0 && theirs.high <= floor && !pace.isHeavy(now: now)
+    return theirs.floor < floor || streams[place].hasHole && theirs.high <= floor && !pace.isHeavy(now: now)
   }
 
   /// Handles a neighbour's floor of a stream, which either confirms the stream or calls for an answer.
