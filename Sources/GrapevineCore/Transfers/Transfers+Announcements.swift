@@ -118,6 +118,10 @@ extension Transfers {
       let place = found ?? add(announcement.head, isOwn: false, isAnnounced: true, now: now),
       let transfer = places[place]
     else { return false }
+    // A saved log or a copy of the history can contain a message that is still to be delivered here.
+    if transfer.phase == .complete, transfer.announcement?.isRebuilt == true {
+      (transfer.phase, transfer.announcement) = (.receiving, nil)
+    }
     guard transfer.announcement == nil, transfer.phase != .ended else {
       if transfer.phase == .ended { lose(announcement) }
       return true

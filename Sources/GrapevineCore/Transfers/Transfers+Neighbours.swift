@@ -108,13 +108,17 @@ extension Transfers {
     return offer(place, to: slot, routes, now: now) != nil
   }
 
-  /// Retains a message from a copy of the history as long as a transferred message, and returns whether there was room.
-  mutating func retain(_ kept: KeptContent, now: Instant) -> Bool {
-    guard place(of: kept.head.origin, kept.head.number) == nil, hasRoom(for: kept.head),
+  /// Retains a message from a saved log or a copy of the history until it is `linger` old, like a transferred message.
+  ///
+  /// - Returns: The messages that the table does not retain: this one, or older ones that it has displaced.
+  mutating func retain(_ kept: KeptContent, now: Instant) -> [KeptContent] {
+    let age: Nanoseconds = kept.sentAt.age(at: now)
+    guard age < linger, place(of: kept.head.origin, kept.head.number) == nil, hasRoom(for: kept.head),
       let place = adopt(kept, now: now), let transfer = places[place]
-    else { return false }
+    else { return [kept] }
+    transfer.endsAt = now + (linger - age)
     schedule(transfer, at: transfer.endsAt)
-    return true
+    return takeRetired()
   }
 
   private mutating func offer(_ place: Int, to slot: Int, _ routes: Routes, now: Instant) -> Announcement? {
@@ -131,6 +135,7 @@ extension Transfers {
     else { return nil }
     var announcement = Announcement(head: kept.head, isTagged: kept.isTagged, checksum: kept.content.checksum)
     (announcement.sequence, announcement.arrival.sentAt) = (kept.sequence, kept.sentAt)
+    announcement.isRebuilt = true
     transfer.announcement = announcement
     guard allocate(transfer, content: kept.content) else {
       remove(place)

@@ -107,6 +107,8 @@ struct Announcement {
   var isPassedOver = false
   /// Whether it has waited for room here, so that its pushes were refused; not on the wire.
   var hasWaited = false
+  /// Whether this node has rebuilt it from a retained content, and may still receive the real announcement; not on the wire.
+  var isRebuilt: Bool = false
 
   static let byteCount = SystemMessage.header + 1 + 1 + 4 + 8
 

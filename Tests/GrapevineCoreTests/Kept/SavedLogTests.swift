@@ -150,6 +150,19 @@ struct SavedLogTests {
     #expect(kept.count == 1_000)
   }
 
+  @Test func `recent large messages outlast a restart even beyond the budget`() throws {
+    let members = try world.cluster(2, configuration: World.roomy.keeping(1 << 20))
+    try world.send(5, of: [400_000], from: members[0], every: 20)
+    world.run(1_000)
+    let next = try world.resume(try world.end(members[1]), at: members[0])
+    func retained() -> [UInt64] {
+      (1...5).filter { next.node.keeps(MessageID(origin: members[0].id, sequence: $0), isLarge: true) }
+    }
+    #expect(retained() == [1, 2, 3, 4, 5])
+    world.run(30_000)
+    #expect(retained() == [4, 5])
+  }
+
   @Test func `any changed or missing byte costs the log, and nothing of it is offered`() throws {
     let members = try world.cluster(2, configuration: World.small.keeping(8 << 20))
     try world.send(4, of: [20, 20, 20, 4_200], from: members[0], every: 100)

@@ -28,6 +28,22 @@ struct UnhandledMessageTests {
     #expect(members[2].payloads == read.union(unread) && members[2].gaps.isEmpty)
   }
 
+  @Test(arguments: [false, true])
+  func `an unhandled large message between handled ones reaches the successor`(isSenderGone: Bool) throws {
+    let members = try world.cluster(3, configuration: World.roomy.keeping(8 << 20))
+    try world.send(1, of: [100], from: members[0])
+    let unread = try world.send(1, of: [400_000], from: members[0], every: 100)
+    try world.send(1, of: [100], from: members[0], every: 100)
+    var ended = try world.end(members[1])
+    ended.taken = members[1].node.takenMessages(without: [MessageID(origin: members[0].id, sequence: 2)])
+    if isSenderGone { [members[0], members[2]].forEach(world.crash) }
+    let contact = isSenderGone ? try world.add(9, configuration: ended.configuration) : members[2]
+    if isSenderGone { world.join(contact, []) }
+    let next = try world.resume(ended, at: contact)
+    world.run(20_000)
+    #expect(next.payloads == unread && next.deliveries.count == 1 && next.gaps.isEmpty)
+  }
+
   @Test func `a restart keeps messages that wait for their order after every log has evicted them`() throws {
     let members = try world.cluster(3, configuration: World.roomy)
     // The content of the large message reaches nobody. Its fragments are the only datagrams with a run of its bytes.

@@ -118,7 +118,7 @@ extension Node {
     guard var reader = SavedLogReader(from: read) else { return false }
     defer { history.replay = replay }
     return broadcasts.restore(
-      &reader, age: LogAge(), from: read, links, now: now, takeContent: { transfers.retain($0, now: now) },
+      &reader, age: LogAge(), from: read, links, now: now, linger: { transfers.retain($0, now: now) },
       didAdd: { replay.add($0, now: now) })
   }
 

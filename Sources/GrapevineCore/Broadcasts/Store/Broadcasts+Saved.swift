@@ -27,13 +27,12 @@ extension Broadcasts {
   ///
   /// - Parameters:
   ///   - age: How long ago the log was written.
-  ///   - takeContent: Offered each large message, and returns whether it retains that message itself.
+  ///   - linger: Offered each large message first. It returns the messages that belong in the store.
   ///   - didAdd: Told each message that was not here.
   /// - Returns: Whether the log was intact.
   mutating func restore(
     _ reader: inout SavedLogReader, age: LogAge, from input: SavedLogReader.Input, _ links: borrowing Links,
-    now: Instant, takeContent: (KeptContent) -> Bool = { _ in false },
-    didAdd: (MessageName) -> Void = { _ in }
+    now: Instant, linger: (KeptContent) -> [KeptContent], didAdd: (MessageName) -> Void = { _ in }
   ) -> Bool {
     var restored: [UInt64: RestoredNumbers] = [:]
     // By origin, the numbers that an earlier run has handled. A neighbour's copy has none.
@@ -77,9 +76,8 @@ extension Broadcasts {
         guard !hadArchive || !store.hasArchived(record.name) else { continue }
         if add(record, UnsafeRawBufferPointer(bytes), sentAt, links) { didAdd(record.name) }
       case .content:
-        if isTaken, let content = content(record, memory, sentAt, links), !takeContent(content) {
-          store.keep(content, streams)
-        }
+        guard isTaken, let content = content(record, memory, sentAt, links) else { continue }
+        for other in linger(content) { store.keep(other, streams) }
       }
       withExtendedLifetime(memory) {}
     }

@@ -127,7 +127,14 @@ extension Node {
     guard var reader = SavedLogReader(from: input) else { return .damaged }
     guard reader.run == run else { return .outdated }
     if let budget = configuration.memoryBudget { shareMemory(budget) }
-    guard broadcasts.restore(&reader, age: age, from: input, links, now: now) else { return .damaged }
+    let isIntact: Bool = broadcasts.restore(
+      &reader, age: age, from: input, links, now: now, linger: { transfers.retain($0, now: now) })
+    guard isIntact else {
+      // Before joining, the table has only messages of that log.
+      for place in transfers.occupied { transfers.remove(place) }
+      _ = transfers.takeRetired()
+      return .damaged
+    }
     // A short log may be only the newest part.
     if keptUse.bytes >= HistoryCut.bytes { history.didRestoreLog() }
     return .restored
