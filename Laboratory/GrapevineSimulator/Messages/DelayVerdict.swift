@@ -66,13 +66,22 @@ struct DelayVerdict {
     guard fate.reportedAt > sent.sentAt.moved(by: Self.gapLimit) else { return }
     let resumption: Instant = timetable.attempts(message, life, until: fate.reportedAt).last?.start ?? .never
     let start: Instant = max(
-      resumption, fate.offered?.upperBound ?? sent.sentAt, limits.hostileUntil ?? Instant())
+      resumption, fate.offered?.upperBound ?? sent.sentAt, limits.hostileUntil ?? Instant(),
+      endOfSolitude(of: life, before: fate.reportedAt))
     let idle: Double = timetable.idleTime(of: life, from: start, to: fate.reportedAt) - limits.stallLimit
     guard idle > Self.gapLimit else { return }
     verdict.failures.add(
       .lateGap, severity: idle,
       "member \(history.lives[life].member) reported \(history.name(message)) at \(fate.reportedAt.text), "
         + "although nothing had changed since \(start.text)")
+  }
+
+  /// Returns when another member last joined while no other member than this life ran. An isolated member starts its wait then.
+  private func endOfSolitude(of life: Int, before end: Instant) -> Instant {
+    let others: [MemberRun] = history.runs.filter { $0.life != life && $0.connectedAt <= end }
+    return others.map(\.connectedAt).filter { time in
+      !others.contains { $0.connectedAt < time && time < $0.end }
+    }.max() ?? Instant()
   }
 
   /// Returns the exception that explains the length of an attempt; nil if there is none.

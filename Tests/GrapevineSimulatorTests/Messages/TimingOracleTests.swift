@@ -109,6 +109,17 @@ struct TimingOracleTests {
     #expect(cluster.broken == (second == 210 ? [.lateGap] : []))
   }
 
+  @Test(arguments: [(true, 170.0, false), (true, 180.0, true), (false, 170.0, true)])
+  func `the wait for a gap begins when a member that was alone gets a neighbour`(
+    isAlone: Bool, second: Double, isLate: Bool
+  ) {
+    let message = cluster.send(100, at: 20, reaching: [])
+    for member in isAlone ? [0, 2] : [0] { cluster.kill(member, at: 20) }
+    cluster.start(3, at: 50)
+    cluster.lose(message, at: second)
+    #expect(cluster.broken.contains(.lateGap) == isLate)
+  }
+
   @Test func `the partition of a third member excuses neither a delay nor a gap`() {
     cluster.isolate(2, from: 10, to: 50)
     cluster.deliver(cluster.send(100, at: 11, reaching: []), at: 15)
