@@ -193,6 +193,7 @@ extension Node {
     _ announcement: Announcement, now: Instant, into effects: inout Effects
   ) {
     if announcement.isWithdrawal { noteEarly(withdrawal: announcement, into: &effects) }
+    if !announcement.isWithdrawal { reuseContent(of: announcement.head, now: now) }
     transfers.hear(announcement, routes, now: now, counters: &counters, into: &effects)
   }
 }

@@ -108,17 +108,23 @@ extension Transfers {
     return offer(place, to: slot, routes, now: now) != nil
   }
 
-  /// Retains a message from a saved log or a copy of the history until it is `linger` old, like a transferred message.
-  ///
-  /// - Returns: The messages that the table does not retain: this one, or older ones that it has displaced.
-  mutating func retain(_ kept: KeptContent, now: Instant) -> [KeptContent] {
-    let age: Nanoseconds = kept.sentAt.age(at: now)
-    guard age < linger, place(of: kept.head.origin, kept.head.number) == nil, hasRoom(for: kept.head),
+  /// Retains a restored message until it is as old as transferred messages become, and returns whether it did. It displaces no other.
+  mutating func retainIfRecent(_ kept: KeptContent, now: Instant) -> Bool {
+    let (age, limit): (Nanoseconds, Nanoseconds) = (kept.sentAt.age(at: now), keepingTime(kept.head))
+    guard age < limit, occupied != .all, used + TransferStore.bytes(kept.head) <= min(memory, room) else {
+      return false
+    }
+    return retain(kept, until: now + (limit - age), now: now)
+  }
+
+  /// Puts a complete message into the table, and returns whether it was missing there and had room.
+  mutating func retain(_ kept: KeptContent, until end: Instant = .never, now: Instant) -> Bool {
+    guard place(of: kept.head.origin, kept.head.number) == nil, hasRoom(for: kept.head),
       let place = adopt(kept, now: now), let transfer = places[place]
-    else { return [kept] }
-    transfer.endsAt = now + (linger - age)
+    else { return false }
+    transfer.endsAt = min(transfer.endsAt, end)
     schedule(transfer, at: transfer.endsAt)
-    return takeRetired()
+    return true
   }
 
   private mutating func offer(_ place: Int, to slot: Int, _ routes: Routes, now: Instant) -> Announcement? {
@@ -142,7 +148,7 @@ extension Transfers {
       return nil
     }
     (transfer.phase, transfer.floor, transfer.endsAt) = (
-      .complete, transfer.count, now + keepingTime(transfer)
+      .complete, transfer.count, now + keepingTime(transfer.head)
     )
     return place
   }

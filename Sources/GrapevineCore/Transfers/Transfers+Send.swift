@@ -284,6 +284,6 @@ extension Transfers {
   /// A transfer that still serves neighbours is not forgotten; one of this node only when a neighbour reports
   /// progress.
   private func noteServed(_ transfer: Transfer, now: Instant) {
-    if transfer.phase == .complete, !transfer.isOwn { transfer.endsAt = now + keepingTime(transfer) }
+    if transfer.phase == .complete, !transfer.isOwn { transfer.endsAt = now + keepingTime(transfer.head) }
   }
 }

@@ -210,8 +210,8 @@ extension Transfers {
 
   /// How long a message is kept for late neighbours. Short ones use little memory, so they are still here when a part
   /// of the cluster reconnects that was cut off for a minute or two.
-  func keepingTime(_ transfer: Transfer) -> Nanoseconds {
-    Int(transfer.head.length) <= Self.shortLength ? 4 * linger : linger
+  func keepingTime(_ head: TransferHead) -> Nanoseconds {
+    Int(head.length) <= Self.shortLength ? 4 * linger : linger
   }
 
   /// The bytes of a short one. Chosen here: all that are kept at a time use up to 1 MiB.
@@ -219,7 +219,7 @@ extension Transfers {
 
   /// Keeps a message of this node for neighbours that do not have it yet.
   func keep(_ transfer: Transfer, now: Instant) {
-    transfer.endsAt = now + max(transfer.isHandedOver ? keepingTime(transfer) : linger, patience)
+    transfer.endsAt = now + max(transfer.isHandedOver ? keepingTime(transfer.head) : linger, patience)
   }
 
   /// All neighbours have a message of this node: it is kept like those of others.
@@ -265,7 +265,7 @@ extension Transfers {
       return schedule(transfer, at: now + stallTime(transfer, routes))
     }
     transfer.phase = .complete
-    transfer.endsAt = now + keepingTime(transfer)
+    transfer.endsAt = now + keepingTime(transfer.head)
     store.rows = [:]
     counters.transfersReceived &+= 1
     oweHave(transfer, routes.up, routes)

@@ -163,6 +163,18 @@ struct SavedLogTests {
     #expect(retained() == [4, 5])
   }
 
+  @Test func `recent large messages stay within a lowered limit of memory`() throws {
+    let members = try world.cluster(2, configuration: World.roomy.keeping(64 << 20))
+    try world.send(20, of: [1_000_000], from: members[0], every: 50)
+    let ended = try world.end(members[1])
+    var configuration = ended.configuration
+    configuration.memoryBudget = 8 << 20
+    let next = try world.add(2, id: 99, configuration: configuration)
+    next.node.recall(ended.taken, memberFor: .max, killedFor: nil, now: world.now)
+    #expect(next.restore(try #require(ended.log), now: world.now) == .restored)
+    #expect((4 << 20...8 << 20).contains(next.node.keptUse.bytes))
+  }
+
   @Test func `any changed or missing byte costs the log, and nothing of it is offered`() throws {
     let members = try world.cluster(2, configuration: World.small.keeping(8 << 20))
     try world.send(4, of: [20, 20, 20, 4_200], from: members[0], every: 100)

@@ -28,20 +28,23 @@ struct UnhandledMessageTests {
     #expect(members[2].payloads == read.union(unread) && members[2].gaps.isEmpty)
   }
 
-  @Test(arguments: [false, true])
-  func `an unhandled large message between handled ones reaches the successor`(isSenderGone: Bool) throws {
-    let members = try world.cluster(3, configuration: World.roomy.keeping(8 << 20))
-    try world.send(1, of: [100], from: members[0])
-    let unread = try world.send(1, of: [400_000], from: members[0], every: 100)
-    try world.send(1, of: [100], from: members[0], every: 100)
+  @Test(arguments: [[2], [2, 3]] as [[UInt64]], [0, 60_000] as [UInt64])
+  func `an unhandled large message that no other member has reaches the successor`(
+    unhandled: [UInt64], milliseconds: UInt64
+  ) throws {
+    let members = try world.cluster(2, configuration: World.roomy.keeping(8 << 20))
+    try world.send(3, of: [100, 400_000], from: members[0], every: 100, order: .fifo)
+    world.run(milliseconds)
     var ended = try world.end(members[1])
-    ended.taken = members[1].node.takenMessages(without: [MessageID(origin: members[0].id, sequence: 2)])
-    if isSenderGone { [members[0], members[2]].forEach(world.crash) }
-    let contact = isSenderGone ? try world.add(9, configuration: ended.configuration) : members[2]
-    if isSenderGone { world.join(contact, []) }
+    ended.taken = members[1].node.takenMessages(
+      without: unhandled.map { MessageID(origin: members[0].id, sequence: $0) })
+    world.crash(members[0])
+    let contact = try world.add(9, configuration: ended.configuration)
+    world.join(contact, [])
     let next = try world.resume(ended, at: contact)
     world.run(20_000)
-    #expect(next.payloads == unread && next.deliveries.count == 1 && next.gaps.isEmpty)
+    #expect(next.deliveries.map(\.sequence) == unhandled && next.gaps.isEmpty)
+    #expect(next.deliveries.first?.payload == members[1].deliveries[1].payload)
   }
 
   @Test func `a restart keeps messages that wait for their order after every log has evicted them`() throws {

@@ -32,8 +32,7 @@ struct RestoreTests {
     }
     let opened = SavedLogReader(from: read)
     var reader = try #require(opened)
-    expect(
-      broadcasts.restore(&reader, age: LogAge(), from: read, parts.links, now: parts.now, linger: { [$0] }))
+    expect(broadcasts.restore(&reader, age: LogAge(), from: read, parts.links, now: parts.now))
     expect([1, 2].map { broadcasts.store.skippingGap(from: $0, of: 0) } == [1, 4])
   }
 }

@@ -117,9 +117,7 @@ extension Node {
     offset = 0
     guard var reader = SavedLogReader(from: read) else { return false }
     defer { history.replay = replay }
-    return broadcasts.restore(
-      &reader, age: LogAge(), from: read, links, now: now, linger: { transfers.retain($0, now: now) },
-      didAdd: { replay.add($0, now: now) })
+    return restoreMessages(&reader, age: LogAge(), from: read, now: now) { replay.add($0, now: now) }
   }
 
   /// Writes the pending HISTORY? of a link.

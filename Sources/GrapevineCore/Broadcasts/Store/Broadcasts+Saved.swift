@@ -27,12 +27,11 @@ extension Broadcasts {
   ///
   /// - Parameters:
   ///   - age: How long ago the log was written.
-  ///   - linger: Offered each large message first. It returns the messages that belong in the store.
   ///   - didAdd: Told each message that was not here.
   /// - Returns: Whether the log was intact.
   mutating func restore(
     _ reader: inout SavedLogReader, age: LogAge, from input: SavedLogReader.Input, _ links: borrowing Links,
-    now: Instant, linger: (KeptContent) -> [KeptContent], didAdd: (MessageName) -> Void = { _ in }
+    now: Instant, didAdd: (MessageName) -> Void = { _ in }
   ) -> Bool {
     var restored: [UInt64: RestoredNumbers] = [:]
     // By origin, the numbers that an earlier run has handled. A neighbour's copy has none.
@@ -51,6 +50,7 @@ extension Broadcasts {
       let sentAt: CoarseTime = CoarseTime(now, age: UInt32(units))
       if record.kind == .message, !age.isExact { record.detail = Repetitions.undatedHops }
       let isTaken: Bool = restored[record.name.origin]?.wanted.contains(record.name.sequence) ?? false
+      let isUnhandled: Bool = handled[record.name.origin]?.contains(record.name.sequence) == false
       switch record.kind {
       case .end:
         if !links.up.isEmpty { addPresent(to: &restored) }
@@ -65,8 +65,7 @@ extension Broadcasts {
         }
         restored[record.name.origin] = extend(record, UnsafeRawBufferPointer(bytes), sentAt, links, now: now)
       case .message:
-        if handled[record.name.origin]?.contains(record.name.sequence) == false,
-          record.name.sequence < .max / 2,
+        if isUnhandled, record.name.sequence < .max / 2,
           let entry = entry(record, UnsafeRawBufferPointer(bytes), sentAt, links)
         {
           store.addUnhandled(entry, of: record.name.origin, UnsafeRawBufferPointer(bytes))
@@ -75,9 +74,7 @@ extension Broadcasts {
         restored[record.name.origin]?.didRead(record.name.sequence)
         guard !hadArchive || !store.hasArchived(record.name) else { continue }
         if add(record, UnsafeRawBufferPointer(bytes), sentAt, links) { didAdd(record.name) }
-      case .content:
-        guard isTaken, let content = content(record, memory, sentAt, links) else { continue }
-        for other in linger(content) { store.keep(other, streams) }
+      case .content: if isTaken || isUnhandled { add(record, memory, sentAt, links) }
       }
       withExtendedLifetime(memory) {}
     }
@@ -169,16 +166,19 @@ extension Broadcasts {
     return false
   }
 
-  /// Returns a saved large message; nil when only another configuration could send it.
-  private func content(
+  private mutating func add(
     _ record: SavedRecord, _ content: LargeContent, _ sentAt: CoarseTime, _ links: borrowing Links
-  ) -> KeptContent? {
+  ) {
     guard content.count <= links.configuration.transfers?.limit ?? 0, TransferHead.units ~= record.detail
-    else { return nil }
+    else {
+      return
+    }
     let head: TransferHead = TransferHead(
       origin: record.name.origin, number: UInt32(truncatingIfNeeded: record.name.sequence),
       length: UInt32(content.count), unit: record.detail)
-    return KeptContent(
-      head: head, sequence: record.name.sequence, isTagged: record.isTagged, sentAt: sentAt, content: content)
+    store.keep(
+      KeptContent(
+        head: head, sequence: record.name.sequence, isTagged: record.isTagged, sentAt: sentAt,
+        content: content), streams)
   }
 }

@@ -95,6 +95,14 @@ extension Node {
     return true
   }
 
+  /// Moves the content of an announced message back to the table of transfers, if a saved log or a copy of the history had it.
+  mutating func reuseContent(of head: TransferHead, now: Instant) {
+    guard let content = broadcasts.store.fetchContent(head), transfers.retain(content, now: now) else {
+      return
+    }
+    broadcasts.store.removeContent(head)
+  }
+
   /// Finds where the history for newcomers begins now.
   mutating func findHistory() {
     broadcasts.store.findHistory(contents: keptContents, broadcasts.streams)
@@ -127,16 +135,30 @@ extension Node {
     guard var reader = SavedLogReader(from: input) else { return .damaged }
     guard reader.run == run else { return .outdated }
     if let budget = configuration.memoryBudget { shareMemory(budget) }
-    let isIntact: Bool = broadcasts.restore(
-      &reader, age: age, from: input, links, now: now, linger: { transfers.retain($0, now: now) })
-    guard isIntact else {
-      // Before joining, the table has only messages of that log.
-      for place in transfers.occupied { transfers.remove(place) }
-      _ = transfers.takeRetired()
-      return .damaged
-    }
+    guard restoreMessages(&reader, age: age, from: input, now: now) else { return .damaged }
     // A short log may be only the newest part.
     if keptUse.bytes >= HistoryCut.bytes { history.didRestoreLog() }
     return .restored
+  }
+
+  /// Adds the messages of a saved log or of a copy of the history, and returns whether the input was intact.
+  ///
+  /// Recent large messages linger in the table of transfers, even beyond the budget. The limit of memory applies throughout.
+  mutating func restoreMessages(
+    _ reader: inout SavedLogReader, age: LogAge, from input: SavedLogReader.Input, now: Instant,
+    didAdd: (MessageName) -> Void = { _ in }
+  ) -> Bool {
+    let (budget, extra): (Int?, Int) = (broadcasts.store.budget, transfers.memory)
+    broadcasts.store.changeBudget(to: budget.map { min($0, .max - extra) + extra }, broadcasts.streams)
+    defer { broadcasts.store.changeBudget(to: budget, broadcasts.streams) }
+    guard broadcasts.restore(&reader, age: age, from: input, links, now: now, didAdd: didAdd) else {
+      return false
+    }
+    for content in broadcasts.store.largeMessages.reversed() where transfers.retainIfRecent(content, now: now)
+    {
+      broadcasts.store.removeContent(content.head)
+    }
+    broadcasts.store.shareBudget { transfers.list(lingering: &$0) }
+    return true
   }
 }
