@@ -101,8 +101,8 @@ package enum AgentCommand {
         name: "--keep", placeholder: "BYTES", value: .integer(0...1 << 40, default: 0),
         help:
           "Retain this many bytes of messages, such as 256MiB, so that offline members can catch up. The "
-          + "latest 4 MiB are always retained. Older messages are released after five minutes, or earlier "
-          + "if anything else needs the --memory",
+          + "latest 4 MiB of messages up to 256 KiB each are always retained. Older messages are released "
+          + "after five minutes, or earlier if anything else needs the --memory",
         defaultText: "half of --memory, up to 256 MiB; 64 MiB without a memory limit"),
       Option(
         name: "--control", placeholder: "PATH", value: .text(default: ""),
