@@ -44,7 +44,7 @@ struct OrderGapVerdict {
       else { continue }
       released[[gap.life, passing]] = reason
     }
-    for (gap, reason) in zip(history.orderGaps, reasons) {
+    for (index, (gap, reason)) in zip(history.orderGaps, reasons).enumerated() where !isSummary(at: index) {
       if let exception = reason ?? gap.passing.flatMap({ released[[gap.life, $0]] }) {
         verdict.exceptions.add(exception)
         continue
@@ -55,6 +55,14 @@ struct OrderGapVerdict {
         "member \(history.lives[gap.life].member) got \(passing) at \(gap.time.text), "
           + "without number \(gap.missing.sequence) of \(gap.missing.origin)")
     }
+  }
+
+  /// Whether an event names the delivered message itself after eight other senders, as `Event.orderGap` documents. Those eight
+  /// events are judged.
+  private func isSummary(at index: Int) -> Bool {
+    let gap: ReportedOrderGap = history.orderGaps[index]
+    guard let passing = gap.passing, history.messages[passing].id == gap.missing else { return false }
+    return history.orderGaps[..<index].suffix(8).count { $0.life == gap.life && $0.passing == passing } == 8
   }
 
   private func reason(for gap: ReportedOrderGap) -> OracleException? {

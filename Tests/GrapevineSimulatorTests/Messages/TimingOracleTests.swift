@@ -198,6 +198,20 @@ struct TimingOracleTests {
     #expect(cluster.broken.contains(.needlessOrderGap) == (missing == 1))
   }
 
+  @Test(arguments: [7, 8]) func `an orderGap names the delivered message only after eight others`(count: Int)
+  {
+    for _ in 0...count { cluster.send(100, at: 10, order: .causal, reaching: [2]) }
+    for message in 0..<count { cluster.lose(message, at: 10.5) }
+    cluster.deliver(count, at: 11)
+    let delivered = MessageID(origin: MemberID(7), sequence: UInt64(count + 1))
+    for number in 1...delivered.sequence {
+      let missing = MessageID(origin: delivered.origin, sequence: number)
+      cluster.ledger.didPass(delivered, without: missing, at: 1, time: Instant(second: 11))
+    }
+    // The lost messages of its own sender explain an event that is no summary.
+    #expect(cluster.verdict.exceptions.uses[.dependencyLost] == 8)
+  }
+
   @Test(arguments: [false, true]) func `the patience of a restarted member begins at its start`(
     hasWaited: Bool
   ) {
