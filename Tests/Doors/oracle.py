@@ -5,7 +5,7 @@
 2. In a quiet cluster, what a reader has built equals the map, or the list of members.
 3. A partial state never passes for the whole, and decides no condition. The first ready answer after a
    start has the members and the held tuples of all running servers. A server that is paused or cut off
-   is excused only while it counts as failed.
+   is excused only if it counted as failed at some time between that start and the answer.
 4. What was confirmed is done.
 5. A sign of loss needs a cause, and excuses only what that cause can have lost. A deploy, a cut, a pause
    and a backlog within the budget are no cause at a member that keeps running.
@@ -108,6 +108,18 @@ class Failure:
     end: float = math.inf
 
 
+@dataclass
+class Omission:
+    """A member, or one of its held tuples, that a first ready answer lacked."""
+
+    server: str
+    member: str
+    report: str
+    # The agent became ready at an unknown time between these two.
+    listening_at: float
+    answered_at: float
+
+
 class Oracle:
     """What was sent, and what has happened to the servers."""
 
@@ -127,8 +139,7 @@ class Oracle:
         self.known: dict[str, dict[str, set[str]]] = {}
         # The members and held tuples whose programs have been stopped since then.
         self.stopped: set[str] = set()
-        # What first answers have lacked: when, at which server, of which member, and the report.
-        self.omissions: list[tuple[float, str, str, str]] = []
+        self.omissions: list[Omission] = []
         self.failures: list[Failure] = []
 
     def send(self, run: Run, topic: str, order: str = "none") -> Message:
@@ -168,14 +179,17 @@ class Oracle:
         for names in self.known.get(server, {}).values():
             self.stopped |= names - {server} if keeps_agent else names
 
-    def take_first_answer(self, server: str, request: str, state: str, names: set[str]) -> None:
+    def take_first_answer(
+        self, server: str, request: str, state: str, names: set[str], listening_at: float = math.inf
+    ) -> None:
         for other, known in self.known.items():
             for name in sorted(known[state] - names):
                 if name not in self.stopped:
                     # An agent has the name of its server, and writes the held tuples.
                     member = name if state == "members" else other
                     text = f"{request}: the first ready answer lacks {name}"
-                    self.omissions.append((self.now(), server, member, text))
+                    now = self.now()
+                    self.omissions.append(Omission(server, member, text, min(listening_at, now), now))
                 elif other != server:
                     self.count(server, "ready-without-restarting-server")
 
@@ -188,11 +202,15 @@ class Oracle:
                     failure.end = min(failure.end, self.now())
 
     def judge_first_answers(self) -> None:
-        for at, server, member, text in self.omissions:
-            if any(each.member == member and each.start <= at <= each.end for each in self.failures):
-                self.count(server, "ready-without-failed-member")
+        for omission in self.omissions:
+            if any(
+                each.member == omission.member
+                and each.start <= omission.answered_at and omission.listening_at <= each.end
+                for each in self.failures
+            ):
+                self.count(omission.server, "ready-without-failed-member")
             else:
-                self.report(server, text)
+                self.report(omission.server, omission.report)
         self.omissions, self.failures = [], []
 
     def will_kill(self, run: Run, survivors: "Collection[Reader]", lasts_until: float = 0) -> None:

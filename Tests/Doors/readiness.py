@@ -33,7 +33,9 @@ def observe(agent: Agent, oracle: Oracle, state: str) -> None:
     with socket.socket(socket.AF_UNIX) as control:
         control.settimeout(TIMEOUT)
         until(lambda: control.connect_ex(agent.control) == 0, f"{agent.name} listens", step=0.002)
+        listening_at = oracle.now()
         control.sendall(watching.encode() + b"\n")
         with control.makefile("rb") as lines:
-            oracle.take_first_answer(agent.name, watching, state, names_when_ready(map(json.loads, lines)))
-    oracle.take_first_answer(agent.name, listing, state, names_when_ready(agent.ask(listing)))
+            names = names_when_ready(map(json.loads, lines))
+    oracle.take_first_answer(agent.name, watching, state, names, listening_at)
+    oracle.take_first_answer(agent.name, listing, state, names_when_ready(agent.ask(listing)), listening_at)

@@ -194,6 +194,17 @@ class Verdicts(unittest.TestCase):
             "early: members: the first ready answer lacks paused", "just before: ", "just after: ", "late: ")
         self.expect_exceptions({"ready-without-failed-member": 1})
 
+    def test_a_refuted_failure_excuses_only_an_agent_that_was_already_starting(self) -> None:
+        self.oracle.known = {"paused": {"members": {"paused"}}}
+        self.oracle.take_status("other", "paused", "failed")
+        self.time += 1
+        self.oracle.take_status("other", "paused", "alive")
+        self.time += 1
+        for server, listening_at in ("before", self.time - 1.5), ("after", self.time - 0.5):
+            self.oracle.take_first_answer(server, "members", "members", set(), listening_at)
+        self.expect("after: members: the first ready answer lacks paused")
+        self.expect_exceptions({"ready-without-failed-member": 1})
+
     # Catching up.
 
     def come_back(self, backlog: int = 40_000_000) -> None:
