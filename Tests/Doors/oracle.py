@@ -5,7 +5,7 @@
 2. In a quiet cluster, what a reader has built equals the map, or the list of members.
 3. A partial state never passes for the whole, and decides no condition. The first ready answer after a
    start has the members and the held tuples of all running servers. A server that is paused or cut off
-   is excused only if it counted as failed at some time between that start and the answer.
+   is excused only if it counted as failed after that start, and within the last 5 s before the answer.
 4. What was confirmed is done.
 5. A sign of loss needs a cause, and excuses only what that cause can have lost. A deploy, a cut, a pause
    and a backlog within the budget are no cause at a member that keeps running.
@@ -115,8 +115,8 @@ class Omission:
     server: str
     member: str
     report: str
-    # The agent became ready at an unknown time between these two.
-    listening_at: float
+    # The answer may reflect the cluster at any time between these two: news and the answer itself take time.
+    earliest: float
     answered_at: float
 
 
@@ -189,7 +189,8 @@ class Oracle:
                     member = name if state == "members" else other
                     text = f"{request}: the first ready answer lacks {name}"
                     now = self.now()
-                    self.omissions.append(Omission(server, member, text, min(listening_at, now), now))
+                    earliest = max(min(listening_at, now), now - ON_ITS_WAY)
+                    self.omissions.append(Omission(server, member, text, earliest, now))
                 elif other != server:
                     self.count(server, "ready-without-restarting-server")
 
@@ -205,7 +206,7 @@ class Oracle:
         for omission in self.omissions:
             if any(
                 each.member == omission.member
-                and each.start <= omission.answered_at and omission.listening_at <= each.end
+                and each.start <= omission.answered_at and omission.earliest <= each.end
                 for each in self.failures
             ):
                 self.count(omission.server, "ready-without-failed-member")

@@ -205,6 +205,15 @@ class Verdicts(unittest.TestCase):
         self.expect("after: members: the first ready answer lacks paused")
         self.expect_exceptions({"ready-without-failed-member": 1})
 
+    def test_a_refuted_failure_does_not_excuse_the_end_of_a_long_start(self) -> None:
+        self.oracle.known = {"paused": {"members": {"paused"}}}
+        listening_at = self.time
+        for status in "failed", "alive":
+            self.oracle.take_status("other", "paused", status)
+        self.time += 6
+        self.oracle.take_first_answer("here", "members", "members", set(), listening_at)
+        self.expect("here: members: the first ready answer lacks paused")
+
     # Catching up.
 
     def come_back(self, backlog: int = 40_000_000) -> None:
