@@ -54,7 +54,11 @@ def main():
     parser.add_argument("--jobs", type=int, default=3 * os.cpu_count(), help="the sequences that run at once")
     parser.add_argument("--only", choices=sequences.FIXED, action="append", help="a fixed sequence")
     parser.add_argument("--reader", type=os.path.abspath, help="Reader.swift, if it is built already")
-    parser.add_argument("--released", type=os.path.abspath, help="the first server's agent; it is not judged")
+    # The agent of `make released-newest` is not optimized. It catches up so slowly that its back pressure
+    # delays messages between the other servers beyond the oracle's limit.
+    parser.add_argument(
+        "--released", type=os.path.abspath,
+        help="the first server's agent, which is not judged: an optimized build, as 'make upgrade' makes")
     # A large message whose sender was killed holds later ones back for two minutes.
     parser.add_argument("--timeout", type=float, default=160, help="the seconds for readers to catch up")
     options = parser.parse_args()
