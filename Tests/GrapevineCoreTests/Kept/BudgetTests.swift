@@ -289,6 +289,25 @@ struct BudgetTests {
     #expect(members[2].deliveries.count == 4_400 && members[2].gaps.isEmpty)
   }
 
+  @Test func `messages that a returning member already has do not slow the senders`() throws {
+    let members = try cluster(keeping: 8 << 20)
+    world.isolate(members[2])
+    world.run(10_000)
+    try world.send(4_000, of: [1_000], from: members[0])
+    world.throttle(members[2], datagrams: 2)
+    try #require(world.run(30_000) { !members[2].deliveries.isEmpty })
+    let start = world.now
+    for _ in 0..<400 {
+      try world.send(1, of: [1_000], from: members[0], every: 0)
+      try world.send(10, of: [20], from: members[2], every: 2)
+    }
+    // Each new message waits for two fetched ones. That takes about 13 s on this link, also without the member's own messages.
+    #expect(members[2].deliveries.count <= 2 * 400 + 64 && world.now.since(start) < 15 * World.second)
+    #expect(members[1].deliveries.count { $0.payload.count == 1_000 } > 4_350)
+    heal()
+    #expect(members[2].deliveries.count == 4_400 && members[2].gaps.isEmpty)
+  }
+
   @Test func `a flood cannot outrun a member that catches up`() throws {
     let members = try cluster(keeping: 1 << 20)
     world.isolate(members[2])

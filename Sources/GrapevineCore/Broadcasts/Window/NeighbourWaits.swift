@@ -167,21 +167,16 @@ extension NeighbourWaits {
   @inline(__always)
   func ownBase(_ slot: Int) -> UInt64 { records[slot].ownBase }
 
-  /// Whether a log entry may leave for the archive without a neighbour's confirmation.
+  /// Returns the index below which log entries may leave for the archive without a neighbour's confirmation.
   @inline(__always)
-  func isPassed(_ index: UInt64, on slot: Int) -> Bool { index < records[slot].passedUntil }
+  func passedUntil(on slot: Int) -> UInt64 { records[slot].passedUntil }
 
-  /// Lets more entries pass a neighbour that catches up. The log may have moved on while that neighbour was not waited for.
-  ///
-  /// - Parameters:
-  ///   - needed: The entries that the log has not released.
-  ///   - own: Our last evicted message and our last message, if the entries are our own.
-  mutating func pass(
-    _ count: UInt64, of needed: Range<UInt64>, own: (evicted: UInt64, last: UInt64)?, on slot: Int
-  ) {
-    let record: Record = records[slot]
-    records[slot].passedUntil = min(needed.upperBound, max(needed.lowerBound, record.passedUntil) &+ count)
-    if let own { records[slot].ownBase = min(own.last, max(own.evicted, record.ownBase) &+ count) }
+  /// Lets the log entries below an index pass a neighbour that catches up.
+  mutating func pass(until index: UInt64, on slot: Int) { records[slot].passedUntil = index }
+
+  /// Lets more of our own messages pass a neighbour that catches up. The log may have moved on while that neighbour was not waited for.
+  mutating func passOwn(_ count: UInt64, evicted: UInt64, last: UInt64, on slot: Int) {
+    records[slot].ownBase = min(last, max(evicted, records[slot].ownBase) &+ count)
   }
 }
 

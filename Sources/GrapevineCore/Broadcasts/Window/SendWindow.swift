@@ -278,16 +278,28 @@ extension SendWindow {
   ) {
     let before: UInt64 = streams[place, on: slot].floor
     let index: UInt64? = store.log.find(stream: place, sequence: before &+ 1)
-    guard index.map({ waits.isPassed($0, on: slot) }) ?? (before < store[place].evictedHigh) else { return }
-    waits.pass(
-      floor / 2 - before / 2, of: store.log.needed..<store.log.head,
-      own: place == 0 ? (store[0].evictedHigh, streams[0].floor) : nil, on: slot)
+    guard index.map({ $0 < waits.passedUntil(on: slot) }) ?? (before < store[place].evictedHigh) else {
+      return
+    }
+    let allowance: UInt64 = floor / 2 - before / 2
+    var (end, left): (UInt64, UInt64) = (max(store.log.needed, waits.passedUntil(on: slot)), allowance)
+    // Entries that the neighbour has are free. Otherwise the traffic of other senders would use up the allowance.
+    while left > 0, end < store.log.head {
+      let stream: Int = Int(store.log[end].stream)
+      let confirmed: UInt64 = stream == place ? floor : streams[stream, on: slot].floor
+      if streams[stream].level != .reliable || store.log[end].sequence > confirmed { left -= 1 }
+      end += 1
+    }
+    waits.pass(until: end, on: slot)
+    if place == 0 {
+      waits.passOwn(allowance, evicted: store[0].evictedHigh, last: streams[0].floor, on: slot)
+    }
   }
 
   /// Whether an entry may leave for the archive although a neighbour lacks it.
   @inline(__always)
   private func isPassed(_ index: UInt64, on slot: Int, _ store: borrowing MessageStore) -> Bool {
-    waits.isPassed(index, on: slot) && store.canArchiveLog
+    index < waits.passedUntil(on: slot) && store.canArchiveLog
   }
 
   /// Records that a neighbour holds up a message, and returns whether the message still waits for it.
