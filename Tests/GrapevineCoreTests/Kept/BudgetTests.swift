@@ -289,7 +289,8 @@ struct BudgetTests {
     #expect(members[2].deliveries.count == 4_400 && members[2].gaps.isEmpty)
   }
 
-  @Test func `messages that a returning member already has do not slow the senders`() throws {
+  @Test(arguments: [DeliveryLevel.reliable, .bestEffort])
+  func `messages that a returning member already has do not slow the senders`(level: DeliveryLevel) throws {
     let members = try cluster(keeping: 8 << 20)
     world.isolate(members[2])
     world.run(10_000)
@@ -299,7 +300,11 @@ struct BudgetTests {
     let start = world.now
     for _ in 0..<400 {
       try world.send(1, of: [1_000], from: members[0], every: 0)
-      try world.send(10, of: [20], from: members[2], every: 2)
+      for _ in 0..<10 {
+        _ = try withUnsafeBytes(of: 1) { try members[2].node.broadcast($0, level: level, now: world.now) }
+        world.settle(members[2])
+        world.run(2)
+      }
     }
     // Each new message waits for two fetched ones. That takes about 13 s on this link, also without the member's own messages.
     #expect(members[2].deliveries.count <= 2 * 400 + 64 && world.now.since(start) < 15 * World.second)

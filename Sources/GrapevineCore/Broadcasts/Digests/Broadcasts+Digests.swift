@@ -189,7 +189,7 @@ extension Broadcasts {
     if hasRisen || high > streams[place, on: slot].high { window.didProgress(slot) }
     if hasRisen {
       if store.canArchiveLog {
-        window.passBeyond(slot, whoseFloorOf: place, risesTo: entry.floor, store, streams)
+        window.passBeyond(slot, whoseFloorOf: place, risesTo: entry.floor, store, streams, pushes)
       }
       window.raiseFloor(of: place, on: slot, to: entry.floor, store, &streams, digests, links, now: now)
       if pushes.hasRepairs(slot) { pushes.dropRepairs(of: place, through: entry.floor, on: slot) }

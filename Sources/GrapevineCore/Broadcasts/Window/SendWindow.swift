@@ -274,7 +274,7 @@ extension SendWindow {
   /// Senders thus need not wait until it has fetched all that it missed, and its backlog shrinks however fast they are.
   mutating func passBeyond(
     _ slot: Int, whoseFloorOf place: Int, risesTo floor: UInt64, _ store: borrowing MessageStore,
-    _ streams: borrowing StreamTable
+    _ streams: borrowing StreamTable, _ pushes: borrowing PushQueues
   ) {
     let before: UInt64 = streams[place, on: slot].floor
     let index: UInt64? = store.log.find(stream: place, sequence: before &+ 1)
@@ -283,11 +283,14 @@ extension SendWindow {
     }
     let allowance: UInt64 = floor / 2 - before / 2
     var (end, left): (UInt64, UInt64) = (max(store.log.needed, waits.passedUntil(on: slot)), allowance)
-    // Entries that the neighbour has are free. Otherwise the traffic of other senders would use up the allowance.
+    // Entries that the neighbour had before this digest are free. Otherwise the traffic of other senders would use up the allowance.
+    // The entries that this digest confirms do count, so the passing ends once the neighbour has caught up.
     while left > 0, end < store.log.head {
-      let stream: Int = Int(store.log[end].stream)
-      let confirmed: UInt64 = stream == place ? floor : streams[stream, on: slot].floor
-      if streams[stream].level != .reliable || store.log[end].sequence > confirmed { left -= 1 }
+      let entry: MessageLog.Entry = store.log[end]
+      let isMissing: Bool =
+        streams[Int(entry.stream)].level == .reliable
+        ? streams[Int(entry.stream), on: slot].floor < entry.sequence : pushes.isPending(end, on: slot, store)
+      if isMissing { left -= 1 }
       end += 1
     }
     waits.pass(until: end, on: slot)
