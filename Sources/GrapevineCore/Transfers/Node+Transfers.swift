@@ -106,6 +106,7 @@ extension Node {
     } didLose: {
       broadcasts.didLose(from: $0, toEviction: $1)
     }
+    supplyUnhandledContents(now: now, into: &effects)
     guard lifecycle == .connected, let source = transfers.takeLostSource(routes),
       links.slot(of: source) == nil
     else { return }
@@ -193,8 +194,8 @@ extension Node {
     _ announcement: Announcement, now: Instant, into effects: inout Effects
   ) {
     if announcement.isWithdrawal { noteEarly(withdrawal: announcement, into: &effects) }
-    if !announcement.isWithdrawal { reuseContent(of: announcement.head, now: now) }
     transfers.hear(announcement, routes, now: now, counters: &counters, into: &effects)
+    supplyUnhandledContents(now: now, into: &effects)
   }
 }
 

@@ -118,7 +118,7 @@ extension Transfers {
       let place = found ?? add(announcement.head, isOwn: false, isAnnounced: true, now: now),
       let transfer = places[place]
     else { return false }
-    // A saved log or a copy of the history can contain a message that is still to be delivered here.
+    // A copy of the history can contain a message that is still to be delivered here.
     if transfer.phase == .complete, transfer.announcement?.isRebuilt == true {
       (transfer.phase, transfer.announcement) = (.receiving, nil)
     }

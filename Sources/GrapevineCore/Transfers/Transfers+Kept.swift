@@ -16,6 +16,23 @@ extension Transfers {
   /// The complete messages of the table, and those that have just left it.
   var completeContents: [KeptContent] { (retired ?? []) + places.compactMap { $0?.keptContent } }
 
+  /// Completes an announced message with its content from a saved log, and returns whether it did.
+  mutating func supply(
+    _ kept: KeptContent, _ routes: Routes, now: Instant, counters: inout Counters, into effects: inout Effects
+  ) -> Bool {
+    guard let transfer = transfer((kept.head.origin, kept.sequence)), transfer.isAwaited,
+      transfer.head == kept.head
+    else { return false }
+    release(transfer)
+    guard allocate(transfer, content: kept.content) else {
+      transfer.phase = .waiting
+      return false
+    }
+    (transfer.phase, transfer.floor) = (.receiving, transfer.count)
+    complete(transfer, routes, now: now, counters: &counters, into: &effects)
+    return true
+  }
+
   /// Whether a message of at most `limit` bytes began before `start`, and its fragments are still arriving.
   func isReceiving(atMost limit: Int, from start: Instant, now: Instant) -> Bool {
     places.contains { place in

@@ -111,18 +111,11 @@ extension Transfers {
   /// Retains a restored message until it is as old as transferred messages become, and returns whether it did. It displaces no other.
   mutating func retainIfRecent(_ kept: KeptContent, now: Instant) -> Bool {
     let (age, limit): (Nanoseconds, Nanoseconds) = (kept.sentAt.age(at: now), keepingTime(kept.head))
-    guard age < limit, occupied != .all, used + TransferStore.bytes(kept.head) <= min(memory, room) else {
-      return false
-    }
-    return retain(kept, until: now + (limit - age), now: now)
-  }
-
-  /// Puts a complete message into the table, and returns whether it was missing there and had room.
-  mutating func retain(_ kept: KeptContent, until end: Instant = .never, now: Instant) -> Bool {
-    guard place(of: kept.head.origin, kept.head.number) == nil, hasRoom(for: kept.head),
-      let place = adopt(kept, now: now), let transfer = places[place]
+    guard age < limit, occupied != .all, used + TransferStore.bytes(kept.head) <= min(memory, room),
+      place(of: kept.head.origin, kept.head.number) == nil, let place = adopt(kept, now: now),
+      let transfer = places[place]
     else { return false }
-    transfer.endsAt = min(transfer.endsAt, end)
+    transfer.endsAt = now + (limit - age)
     schedule(transfer, at: transfer.endsAt)
     return true
   }

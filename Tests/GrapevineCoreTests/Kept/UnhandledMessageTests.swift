@@ -47,6 +47,30 @@ struct UnhandledMessageTests {
     #expect(next.deliveries.first?.payload == members[1].deliveries[1].payload)
   }
 
+  @Test(arguments: [MessageOrder.unordered, .fifo], [(64 << 20, 0), (1 << 20, 400)] as [(Int, UInt64)])
+  func `many unhandled large messages survive a long downtime and a lowered budget`(
+    order: MessageOrder, restart: (budget: Int, seconds: UInt64)
+  ) throws {
+    let members = try world.cluster(2, configuration: World.roomy.keeping(64 << 20))
+    try world.send(1, of: [100], from: members[0], order: order)
+    let unread = try world.send(150, of: [20_000], from: members[0], every: 20, order: order)
+    world.run(1_000)
+    let ended = try world.end(members[1])
+    let taken = members[1].node.takenMessages(
+      without: (2...151).map { MessageID(origin: members[0].id, sequence: $0) })
+    world.crash(members[0])
+    let contact = try world.add(9, configuration: ended.configuration)
+    world.join(contact, [])
+    let next = try world.add(2, id: 99, configuration: ended.configuration.keeping(restart.budget))
+    next.node.recall(taken, memberFor: .max, killedFor: nil, now: world.now)
+    #expect(next.restore(try #require(ended.log), now: world.now) == .restored)
+    world.run(restart.seconds * 1_000)
+    world.join(next, [contact.endpoint])
+    world.run(5_000)
+    #expect(next.payloads == unread && next.deliveries.count == 150 && next.gaps.isEmpty)
+    #expect(next.node.broadcasts.store.unhandledContents.isEmpty)
+  }
+
   @Test func `a restart keeps messages that wait for their order after every log has evicted them`() throws {
     let members = try world.cluster(3, configuration: World.roomy)
     // The content of the large message reaches nobody. Its fragments are the only datagrams with a run of its bytes.

@@ -17,6 +17,19 @@ extension Node {
     }
   }
 
+  /// Completes the unhandled large messages whose announcements have entered the table of transfers.
+  mutating func supplyUnhandledContents(now: Instant, into effects: inout Effects) {
+    for content in broadcasts.store.unhandledContents {
+      let name: MessageName = (content.head.origin, content.sequence)
+      let isSupplied: Bool = transfers.supply(content, routes, now: now, counters: &counters, into: &effects)
+      // The message may have been reported as lost, or cancelled.
+      let isObsolete: Bool =
+        broadcasts.streams.hasTaken(name) && !transfers.isWaiting(name.origin, content.head.number)
+        && transfers.transfer(name)?.isAwaited != true
+      if isSupplied || isObsolete { broadcasts.store.removeUnhandledContent(content.head) }
+    }
+  }
+
   /// Delivers and logs a message, and returns false when there is no room. Digests announce it: most neighbours have it.
   ///
   /// - Parameter slot: A link whose round trip times the requests for the stream's other messages.

@@ -74,7 +74,13 @@ extension Broadcasts {
         restored[record.name.origin]?.didRead(record.name.sequence)
         guard !hadArchive || !store.hasArchived(record.name) else { continue }
         if add(record, UnsafeRawBufferPointer(bytes), sentAt, links) { didAdd(record.name) }
-      case .content: if isTaken || isUnhandled { add(record, memory, sentAt, links) }
+      case .content:
+        guard let content = content(record, memory, sentAt, links) else { continue }
+        if isUnhandled {
+          store.addUnhandled(content, streams)
+        } else if isTaken {
+          store.keep(content, streams)
+        }
       }
       withExtendedLifetime(memory) {}
     }
@@ -166,19 +172,16 @@ extension Broadcasts {
     return false
   }
 
-  private mutating func add(
+  /// Returns a saved large message; nil when only another configuration could send it.
+  private func content(
     _ record: SavedRecord, _ content: LargeContent, _ sentAt: CoarseTime, _ links: borrowing Links
-  ) {
+  ) -> KeptContent? {
     guard content.count <= links.configuration.transfers?.limit ?? 0, TransferHead.units ~= record.detail
-    else {
-      return
-    }
+    else { return nil }
     let head: TransferHead = TransferHead(
       origin: record.name.origin, number: UInt32(truncatingIfNeeded: record.name.sequence),
       length: UInt32(content.count), unit: record.detail)
-    store.keep(
-      KeptContent(
-        head: head, sequence: record.name.sequence, isTagged: record.isTagged, sentAt: sentAt,
-        content: content), streams)
+    return KeptContent(
+      head: head, sequence: record.name.sequence, isTagged: record.isTagged, sentAt: sentAt, content: content)
   }
 }

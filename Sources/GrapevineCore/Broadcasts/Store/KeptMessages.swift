@@ -7,12 +7,14 @@
 /// The archive, the contents of large messages, and their limits.
 struct KeptMessages {
   /// The queue whose oldest message is to be dropped.
-  enum Excess { case message, content }
+  enum Excess { case message, content, unhandledContent }
 
   var archive: MessageArchive = MessageArchive()
   var contents: KeptContents = KeptContents()
   /// The messages of a saved log that this run has yet to receive.
   var unhandled = MessageArchive()
+  /// The contents of the large messages among them. Neither age nor the budget drops these, only a lack of memory.
+  var unhandledContents: KeptContents = KeptContents()
   var gaps: KeptGaps = KeptGaps()
   /// See `Configuration.keptBytes`.
   var budget: Int?
@@ -50,7 +52,7 @@ struct KeptMessages {
     configuration.keptBytes.map { $0 + 2 * MessageArchive.segmentBytes } ?? 0
   }
 
-  var isEmpty: Bool { archive.isEmpty && contents.all.isEmpty }
+  var isEmpty: Bool { archive.isEmpty && contents.all.isEmpty && unhandledContents.all.isEmpty }
 
   /// Whether messages that leave the log enter the archive. A budget that the log uses up has no room for them.
   @inline(__always)
@@ -99,7 +101,8 @@ struct KeptMessages {
   func excess(beside log: borrowing MessageLog, at time: CoarseTime?) -> Excess? {
     let bytes: Int = archive.bytes &+ contents.bytes &+ (lingering.bytes > 0 ? laterLingering : 0)
     let mustYield: Bool =
-      bytes &+ unhandled.bytes &+ 2 &* MessageArchive.segmentBytes &+ reserved.bytes > room
+      bytes &+ unhandled.bytes &+ unhandledContents.bytes &+ 2 &* MessageArchive.segmentBytes
+      &+ reserved.bytes > room
     let isOver: Bool = bytes &+ log.usedBytes > budget ?? 0
     guard mustYield || isOver || time != nil else { return nil }
     var (message, content): (SendingOrder?, SendingOrder?) = (oldestArchived, contents.all.first?.order)
@@ -110,6 +113,7 @@ struct KeptMessages {
       let lifetime: Nanoseconds = budget == nil ? linger : max(linger, Self.lifetime)
       if !sentAt.isBefore(time ?? sentAt, by: lifetime) { content = nil }
     }
+    if mustYield, message == nil, content == nil, !unhandledContents.all.isEmpty { return .unhandledContent }
     guard let content else { return message == nil ? nil : .message }
     return message.map { $0.isBefore(content) } == true ? .message : .content
   }

@@ -65,7 +65,7 @@ struct MessageStore: ~Copyable {
 
   var use: KeptUse {
     var use = KeptUse()
-    use.bytes = log.usedBytes + kept.archive.bytes + kept.contents.bytes
+    use.bytes = log.usedBytes + kept.archive.bytes + kept.contents.bytes + kept.unhandledContents.bytes
     (use.messages, use.largeMessages) = (log.count + kept.archive.count, kept.contents.all.count)
     use.payloadBytes = log.payloadBytes + kept.archive.payloadBytes
     return use
@@ -169,6 +169,10 @@ extension MessageStore {
   /// - Parameter time: The present, to drop those beyond the lifetime too.
   private mutating func trim(at time: CoarseTime? = nil, _ streams: borrowing StreamTable) {
     while let excess = kept.excess(beside: log, at: time) {
+      guard excess != .unhandledContent else {
+        kept.unhandledContents.remove(at: 0)
+        continue
+      }
       guard excess == .message, let record = kept.archive.oldest else {
         kept.dropOldestContent()
         continue
@@ -453,6 +457,7 @@ extension MessageStore {
   /// Drops all that is not in the log, since a saved log was damaged.
   mutating func dropArchive(_ streams: borrowing StreamTable, now: Instant) {
     (kept.archive, kept.unhandled, kept.contents) = (MessageArchive(), MessageArchive(), KeptContents())
+    kept.unhandledContents = KeptContents()
     for place in 0..<streams.placesUsed {
       didPass(through: shares[place].evictedHigh, of: place, sentAt: CoarseTime(now))
     }
@@ -463,6 +468,18 @@ extension MessageStore {
   {
     guard kept.unhandled.bytes + payload.count <= min(8 << 20, kept.room / 4) else { return }
     _ = kept.unhandled.append(MessageArchive.Record(entry, origin: origin), payload)
+  }
+
+  /// Keeps the content of an unhandled large message until its announcement is received again.
+  mutating func addUnhandled(_ content: KeptContent, _ streams: borrowing StreamTable) {
+    kept.unhandledContents.insert(content)
+    trim(streams)
+  }
+
+  var unhandledContents: [KeptContent] { kept.unhandledContents.all }
+
+  mutating func removeUnhandledContent(_ head: TransferHead) {
+    if let index = kept.unhandledContents.index(of: head) { kept.unhandledContents.remove(at: index) }
   }
 
   var nextUnhandled: (MessageArchive.Record, UnsafeRawBufferPointer)? { kept.unhandled.oldestMessage }

@@ -70,7 +70,8 @@ extension Node {
 extension Node {
   /// The complete large messages, also those of the table of transfers.
   var keptContents: [KeptContent] {
-    broadcasts.store.largeMessages + transfers.completeContents.filter { longEntry(for: $0.head) == nil }
+    broadcasts.store.largeMessages + broadcasts.store.unhandledContents
+      + transfers.completeContents.filter { longEntry(for: $0.head) == nil }
   }
 
   /// Keeps the contents that have left the table of transfers.
@@ -93,14 +94,6 @@ extension Node {
     // A leaving node need not wait for this neighbour if a member that stays has the message too.
     for heir in heirs.staying { transfers.askHeir(heir, now: now) }
     return true
-  }
-
-  /// Moves the content of an announced message back to the table of transfers, if a saved log or a copy of the history had it.
-  mutating func reuseContent(of head: TransferHead, now: Instant) {
-    guard let content = broadcasts.store.fetchContent(head), transfers.retain(content, now: now) else {
-      return
-    }
-    broadcasts.store.removeContent(head)
   }
 
   /// Finds where the history for newcomers begins now.
