@@ -110,7 +110,11 @@ struct OrderGapVerdict {
     let later: ArraySlice<SentMessage> = history.messages[message...].prefix { $0.sentAt < gap.time }
     return Set(later.map { history.runs[$0.run].life }).subtracting([gap.life]).contains { other in
       // A member that has joined since then does not wait for the message either, nor does one without a large message's topic.
+      // A member that received the message and was then killed has lost it, but still sends messages that depend on it.
       history.lives[other].joinedAt > missedAt
+        || history.lives[other].runs.map({ history.runs[$0] }).contains {
+          $0.ending == .killed && missedAt < $0.end && $0.end < gap.time
+        }
         || isLarge && history.isAfterJoin(message, of: other) && !history.isDue(message, to: other)
         || history.lives[other].firstLosses[gap.missing.origin] ?? .max <= gap.missing.sequence
         || gaps[gap.missing.origin, default: []].contains { $0.life == other && $0.time < gap.time }
