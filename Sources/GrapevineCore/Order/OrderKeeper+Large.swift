@@ -91,7 +91,8 @@ extension OrderKeeper {
   ) {
     let name = waiting.name
     let settled: SettledContent? = contents.remove(name)
-    guard isWanted(message) else {
+    // Pending content may arrive after the program has subscribed again, and is then out of order.
+    guard isWanted(message) || settled == nil else {
       counters.messagesUnwanted &+= 1
       return
     }

@@ -299,6 +299,21 @@ struct HoleOrderTests {
     #expect(next.deliveries.map(\.payload.count) == [1_000, 500])
   }
 
+  @Test func `a large message that is overtaken while its topic is unsubscribed has an orderGap`() throws {
+    let (reader, sender) = (try start(1) { $0.order.patience = .seconds(1) }, try start(2))
+    try world.subscribe("a", by: reader)
+    world.run(10_000)
+    world.isLost = { $0.source == sender.endpoint && $0.bytes.count > 500 }
+    try world.send(1, of: [20_000], from: sender, every: 100, topic: "a", order: .fifo)
+    world.unsubscribe("a", by: reader)
+    world.run(2_000)
+    try world.subscribe("a", by: reader)
+    try world.send(1, of: [20], from: sender, every: 100, topic: "a", order: .fifo)
+    world.isLost = { _ in false }
+    world.run(10_000)
+    #expect(reader.deliveries.map(\.payload.count) == [20, 20_000] && reader.orderGaps.count == 1)
+  }
+
   @Test func `a neighbour that never answers about a large message silences nobody`() throws {
     let (reader, hasty) = (try start(1), try start(2) { $0.order.patience = .seconds(30) })
     _ = try start(3) { $0.transfers = nil }
