@@ -43,7 +43,7 @@ extension Node {
         if broadcasts.past.isNewcomer
           || broadcasts.streams[place].floor < broadcasts.streams[place].settled.start
         {
-          limitHistory(of: place, after: entry, now: now, into: &effects)
+          limitHistory(of: place, after: entry, from: slot, now: now, into: &effects)
         }
         considerCopy(of: place, after: entry, from: slot, now: now)
       }

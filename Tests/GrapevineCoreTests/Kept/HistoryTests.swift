@@ -41,6 +41,26 @@ struct HistoryTests {
       newcomer.historyCount == newcomer.deliveries.count && newcomer.payloads.count == newcomer.historyCount)
   }
 
+  @Test
+  func `a newcomer gets a whole history from neighbours that received the messages in different orders`()
+    throws
+  {
+    let members = try world.cluster(2, configuration: Use.deliver.configuration)
+    world.isolate(members[1])
+    world.run(10_000)
+    for member in members { try world.send(80, of: [50_000], from: member, every: 20) }
+    world.isLost = { _ in false }
+    try #require(world.run(60_000) { members.allSatisfy { $0.deliveries.count == 80 } })
+    // Both digests arrive before any message.
+    world.isLost = { $0.destination == World.endpoint(9) && $0.bytes.count > 500 }
+    let newcomer = try admit(Use.deliver.configuration)
+    world.run(1_000)
+    try #require(newcomer.node.links.up.count == 2)
+    world.isLost = { _ in false }
+    world.run(20_000)
+    #expect(newcomer.deliveries.count == (4 << 20) / 50_100 && newcomer.gaps.isEmpty)
+  }
+
   /// Lets a member open the first link of a newcomer, as when the newcomer has replaced that member's contact.
   private func dial(newcomer configuration: Configuration, from member: Member) throws -> Member {
     let newcomer = try world.add(9, configuration: configuration)
@@ -379,7 +399,7 @@ struct HistoryTests {
     let place = try #require(found)
     newcomer.node.broadcasts.streams.raiseStart(of: place, to: 40)
     let entry = DigestEntry(origin: sender.id.value, floor: 40, available: 40, hops: 1, ranges: 0)
-    newcomer.node.limitHistory(of: place, after: entry, now: world.now, into: &newcomer.effects)
+    newcomer.node.limitHistory(of: place, after: entry, from: 0, now: world.now, into: &newcomer.effects)
     #expect(newcomer.node.broadcasts.streams.floor(of: sender.id.value) == 40)
     #expect(kept(of: sender, at: newcomer) == Array(1...10))
   }

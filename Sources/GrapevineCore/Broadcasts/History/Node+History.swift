@@ -10,13 +10,18 @@ extension Node {
   /// Skips the history of a stream that is not to be requested, after a neighbour's digest of it.
   @inline(never)
   mutating func limitHistory(
-    of place: Int, after entry: DigestEntry, now: Instant, into effects: inout Effects
+    of place: Int, after entry: DigestEntry, from slot: Int, now: Instant, into effects: inout Effects
   ) {
     let isCopied: Bool = beginsAtStarts && history.isAllowed(now: now)
     // The neighbours' histories move on with new messages. A member that has begun to fetch must not follow, or it would leave a hole.
     let isFetching: Bool = broadcasts.streams[place].floor > broadcasts.streams[place].settled.skipped
     guard isCopied || !isFetching || broadcasts.past.isReturning else { return }
-    let cut: UInt64 = broadcasts.store.budget == nil ? entry.history.ofLog : entry.history.ofBudget
+    var cut: UInt64 = broadcasts.store.budget == nil ? entry.history.ofLog : entry.history.ofBudget
+    // Members receive messages in different orders. Following all their cuts would leave only what their histories have in common.
+    for first in broadcasts.past.firstLinks - SlotSet(slot)
+    where broadcasts.streams[place, on: first].floor > 0 {
+      cut = min(cut, broadcasts.streams[place, on: first].low &- 1)
+    }
     let last: UInt64 = isCopied ? entry.floor : min(cut, entry.floor)
     // All that a newcomer hears of before it has joined will be history.
     if broadcasts.past.isNewcomer { broadcasts.streams.raiseStart(of: place, to: last) }
