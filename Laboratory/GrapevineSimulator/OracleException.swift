@@ -71,7 +71,8 @@ package enum OracleException: String, CaseIterable, Sendable {
   case patienceExpired = "orderGap: patience expired"
   /// The hold-back buffer was full, at a member whose buffer does not apply back pressure indefinitely.
   case holdBackFull = "orderGap: hold-back buffer full"
-  /// Another member had already stopped waiting for the same sender's message, or had joined or been killed after it was sent.
+  /// Another member had already stopped waiting for the same sender's message, had joined after it was sent, or was killed after
+  /// receiving it.
   case anotherMemberWentOn = "orderGap: another member went on"
 
   // MARK: Tuples

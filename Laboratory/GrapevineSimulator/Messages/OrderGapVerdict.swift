@@ -110,14 +110,19 @@ struct OrderGapVerdict {
     let later: ArraySlice<SentMessage> = history.messages[message...].prefix { $0.sentAt < gap.time }
     return Set(later.map { history.runs[$0.run].life }).subtracting([gap.life]).contains { other in
       // A member that has joined since then does not wait for the message either, nor does one without a large message's topic.
-      // A member that received the message and was then killed has lost it, but still sends messages that depend on it.
       history.lives[other].joinedAt > missedAt
-        || history.lives[other].runs.map({ history.runs[$0] }).contains {
-          $0.ending == .killed && missedAt < $0.end && $0.end < gap.time
-        }
+        || wasKilled(other, afterReceiving: message, before: gap.time)
         || isLarge && history.isAfterJoin(message, of: other) && !history.isDue(message, to: other)
         || history.lives[other].firstLosses[gap.missing.origin] ?? .max <= gap.missing.sequence
         || gaps[gap.missing.origin, default: []].contains { $0.life == other && $0.time < gap.time }
+    }
+  }
+
+  /// Whether a member lost a message in a kill. Its later messages still depend on that message.
+  private func wasKilled(_ life: Int, afterReceiving message: Int, before end: Instant) -> Bool {
+    let fate: Fate = history.lives[life][message]
+    return history.lives[life].runs.map { history.runs[$0] }.contains {
+      $0.ending == .killed && min(fate.deliveredAt, fate.heldAt) <= $0.end && $0.end < end
     }
   }
 

@@ -212,6 +212,21 @@ struct TimingOracleTests {
     #expect(cluster.verdict.exceptions.uses[.dependencyLost] == 8)
   }
 
+  @Test(arguments: [false, true])
+  func `a killed member excuses an orderGap only if it had received the missing message`(hadReceived: Bool) {
+    let missing = cluster.send(100, at: 10, order: .causal, reaching: hadReceived ? [2] : [])
+    let later = cluster.send(100, at: 10, order: .causal, reaching: [])
+    cluster.kill(2, at: 11)
+    cluster.start(2, at: 12)
+    cluster.ledger.didSend(
+      MessageID(origin: MemberID(9), sequence: 1), Burst.Message(length: 100, topic: 0, order: .causal),
+      from: 2,
+      waiting: Instant(second: 13)...Instant(second: 13))
+    cluster.pass(later, without: missing, at: 17)
+    cluster.deliver(missing, at: 18)
+    #expect(cluster.broken.contains(.needlessOrderGap) == !hadReceived)
+  }
+
   @Test(arguments: [false, true]) func `the patience of a restarted member begins at its start`(
     hasWaited: Bool
   ) {
