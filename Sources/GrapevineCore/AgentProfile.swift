@@ -21,8 +21,8 @@ package struct AgentProfile: Sendable {
 
   /// Sets the agent's defaults, and lowers the limits to what fits.
   package func apply(to core: inout Configuration) {
-    // Chosen here: without a limit, a minute of 1 MB/s. With a limit, half of it, and no more than a disk writes in the seconds of a stop.
-    core.keptBytes = memory.map { min($0 / 2, 256 << 20) } ?? 64 << 20
+    // Chosen here: half of the memory limit, and no more than a disk writes in the seconds of a stop.
+    core.keptBytes = memory.map { min($0 / 2, 256 << 20) } ?? Configuration.usualKeptBytes
     if memory != nil {
       core.memoryBudget = budget
       // A transfer's bookkeeping takes far less than a sixteenth of its length.

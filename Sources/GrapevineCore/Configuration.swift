@@ -196,11 +196,14 @@ public struct Configuration: Sendable, Equatable {
   /// `TransferRules.linger`. These extra messages are discarded after five minutes, or earlier if anything
   /// else needs their share of `memoryBudget`.
   ///
-  /// When this limit is set, a new member fetches at most 4 MiB of history, at a lower priority than new
-  /// messages, and does not wait for history that it skips.
+  /// A new member fetches at most 4 MiB of history, at a lower priority than new messages, and does not wait
+  /// for history that it skips.
   ///
-  /// Default: nil, so only the message log and the table of transfers retain messages. Agents use 64 MiB.
+  /// Default: nil, for which `GossipNode` and `DrivenNode` use 64 MiB. On a small device, set a lower limit.
   public var keptBytes: Int?
+
+  /// The retention of nodes and agents that set none. Chosen here: a minute of 1 MB/s.
+  package static var usualKeptBytes: Int { 64 << 20 }
 
   /// Whether the node saves its retained messages to its data directory when it leaves.
   ///
@@ -331,15 +334,23 @@ public struct Configuration: Sendable, Equatable {
   /// seed.
   public var joinTimeout = Duration.seconds(15)
 
-  /// Whether a new cluster becomes ready only after every seed has joined it.
+  /// Whether a node without a key may listen on a network. Anyone who reaches it can then join the cluster,
+  /// read all data and change it.
   ///
-  /// Enable it if all machines share one list of seeds. It prevents new members from bootstrapping a second,
-  /// empty cluster while the existing cluster is unreachable. A node does not wait for the seeds if it meets
-  /// a ready member, or if its store contains the cluster's tuples.
+  /// Default: `false`, so a node without a key listens only on loopback or on Unix sockets.
+  public var isInsecure: Bool = false
+
+  /// Has no effect: a new cluster always waits for all seeds.
+  @available(*, deprecated, message: "a new cluster always waits for all seeds, so remove this setting")
+  public var waitsForContacts: Bool {
+    get { true }
+    set {}
+  }
+
+  /// How long a node that bootstraps a cluster stays unready, so that members who knew its address can bring it their tuples.
   ///
-  /// Default: `false`, because programs written for earlier releases expect to start while some seeds are
-  /// down.
-  public var waitsForContacts: Bool = false
+  /// Default: none, chosen here: the drivers set it if the node has a fixed address.
+  package var bootstrapWait: Duration = .zero
 
   /// The time after which a node begins without contacts that have neither answered nor refused its keys; nil for never. A node
   /// whose store lacks the cluster's tuples never does. It continues to ask its contacts, and `joinTimeout` does not end its wait sooner.

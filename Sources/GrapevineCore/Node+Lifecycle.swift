@@ -36,7 +36,7 @@ extension Node {
     links.contacts.name(contacts.filter(\.isUsable), areFollowed: areFollowed)
     links.contacts.remember(remembered)
     (links.isOpen, links.isLeaving) = (true, false)
-    tuples.beginReadiness(waitsForContacts: configuration.waitsForContacts)
+    tuples.beginReadiness(bootstrapAt: now + configuration.bootstrapWait.asNanoseconds)
     roll = ContactRoll()
     history.didBeginJoining()
     overlay.algorithm.open(&links, now: now)
@@ -154,7 +154,7 @@ extension Node {
     beginStreams(now: now)
     if broadcasts.past.hasHadNeighbours, !isJustConnected(now: now) { broadcasts.past.isReturning = true }
     if membership.isEnabled, !membership.sync.isNewcomer { tuples.found(now: now) }
-    if links.up.isEmpty { tuples.becomeReady(now: now) }
+    if links.up.isEmpty { tuples.bootstrap(now: now) }
     advanceReadiness(now: now)
     order.history.begin(until: now + Self.newcomerPeriod)
     enter(.connected, into: &effects)

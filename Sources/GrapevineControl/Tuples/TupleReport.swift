@@ -128,6 +128,7 @@ package enum TupleReport {
     case .membershipNeeded: "membershipNeeded"
     case .disabled: "disabled"
     case .ended: "ended"
+    case .notReady: "notReady"
     }
   }
 }

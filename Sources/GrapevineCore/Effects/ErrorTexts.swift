@@ -76,6 +76,8 @@ extension TupleError: CustomStringConvertible {
     case .membershipNeeded:
       "ephemeral tuples require the member list, which is disabled in the node's configuration"
     case .disabled: "tuples are disabled in the node's configuration"
+    case .notReady:
+      "the node has not received the cluster's tuples, so it cannot tell whether the key exists: join first, and wait until it is ready"
     case .ended:
       "the node has left or is leaving: create a new node. If `run` could not join, see the error that it threw"
     }

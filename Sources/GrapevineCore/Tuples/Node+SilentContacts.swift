@@ -40,38 +40,37 @@ extension Node {
 
   /// Whether the node is not ready, and a contact may have tuples of which it knows nothing.
   package var awaitsContacts: Bool {
-    tuples.readiness.waitsForContacts && !(lifecycle == .connected && hasTuples)
+    tuples.readiness.isNew && !tuples.hasReadyNeighbour && !(lifecycle == .connected && hasTuples)
   }
 
   /// Whether every contact is this node itself, so that no cluster exists.
   var isOnlyContact: Bool {
     let contacts = links.contacts
-    guard !contacts.areAwaited, !(configuration.waitsForContacts && roll.hasUnknown) else { return false }
+    guard !contacts.areAwaited, !roll.hasUnknown else { return false }
     return contacts.areRemembered ? contacts.all.isEmpty : roll.awaited(of: contacts.named).isEmpty
   }
 
   /// Whether a contact that led to this node is its own address. Otherwise a translator may lead to another member next time.
   func isOwn(_ contact: Endpoint, seenAs source: Endpoint) -> Bool {
-    !configuration.waitsForContacts || contact == source || contact.isLoopback
-      || contact == membership.own.advertised
+    contact == source || contact.isLoopback || contact == membership.own.advertised
   }
 
-  /// Before a new member becomes ready for lack of a ready neighbour: waits for silent contacts, or reports them.
+  /// Before a new member becomes ready for lack of a ready neighbour: reports silent contacts, and waits for them.
   mutating func checkContacts(now: Instant, into effects: inout Effects) {
     guard tuples.readiness.isNew, !tuples.hasReadyNeighbour, membership.isEnabled else { return }
     let silent: [Endpoint] = roll.awaited(of: links.contacts.named.filter { !isMember(at: $0) })
-    let (wasIncomplete, waits) = (roll.isIncomplete, configuration.waitsForContacts)
+    let wasIncomplete: Bool = roll.isIncomplete
     roll.isIncomplete = !silent.isEmpty || roll.hasUnknown
     if roll.isIncomplete, !wasIncomplete {
-      var notice = Notice(waits ? .contactsAwaited : .contactsSilent)
+      var notice = Notice(.contactsAwaited)
       (notice.endpoint, notice.count) = (silent.first, max(1, silent.count))
       effects.add(notice)
     }
-    if waits, roll.isIncomplete, now >= roll.aloneAt, !links.contacts.areRefusing {
+    if roll.isIncomplete, now >= roll.aloneAt, !links.contacts.areRefusing {
       return beginAlone(Notice(.beginsAlone), into: &effects)
     }
     // The last one to answer may have the tuples, and gets its time too.
-    guard waits, roll.isIncomplete || wasIncomplete else { return }
+    guard roll.isIncomplete || wasIncomplete else { return }
     tuples.readiness.decideAt = now + TupleReadiness.patience / (roll.isIncomplete ? 5 : 1)
     guard !silent.isEmpty, links.pendingCount < Configuration.handshakeSlots / 2 else { return }
     overlay.algorithm.meet(silent[links.generator.below(silent.count)], &links, now: now)
@@ -108,18 +107,6 @@ extension Notice {
 }
 
 extension Notice.Kind {
-  /// This member became ready after meeting only other new members, while `count` seeds did not respond.
-  /// Those seeds may hold the tuples of an existing cluster.
-  ///
-  /// This is normal when you bootstrap a cluster. To wait for all seeds instead, set `waitsForContacts`
-  /// (`--wait-for-contacts`).
-  public static let contactsSilent: Notice.Kind = Notice.Kind("contactsSilent") { notice in
-    """
-    this member is bootstrapping a new cluster without \(notice.silentContacts), which may hold the tuples \
-    of an existing cluster: to wait for all seeds, set waitsForContacts (agents: --wait-for-contacts)
-    """
-  }
-
   /// This member is not ready, because it has met only other new members, and is waiting for `count` seeds
   /// that may hold the cluster's tuples.
   ///

@@ -104,4 +104,6 @@ public enum TupleError: Error, Equatable, Sendable {
   case disabled
   /// The node is leaving, or has left.
   case ended
+  /// The node has not received the cluster's tuples, so it cannot check a condition or find a key to remove.
+  case notReady
 }

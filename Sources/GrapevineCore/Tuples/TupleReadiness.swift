@@ -9,9 +9,10 @@
 struct TupleReadiness {
   /// Whether it has them. It stays true until the node leaves.
   private(set) var isReached = false
-  /// Whether the node joined without the history of a cluster, and whether it then waits for its contacts.
+  /// Whether the node joined without the history of a cluster. It then waits for its contacts.
   fileprivate(set) var isNew: Bool = false
-  fileprivate(set) var waitsForContacts: Bool = false
+  /// Until when a new node that bootstraps a cluster waits for former members.
+  fileprivate var bootstrapAt: Instant = Instant()
   /// When the node is ready, if no neighbour turns out to have more; `never` while it has no neighbour.
   var decideAt = Instant.never
   /// The highest number of tuples that a neighbour has announced.
@@ -33,17 +34,27 @@ struct TupleReadiness {
 
 extension TupleMap {
   /// Starts anew for a node that joins.
-  mutating func beginReadiness(waitsForContacts: Bool) {
+  mutating func beginReadiness(bootstrapAt: Instant) {
     let isNew = history.sharedAt.bits == 0 && history.sharedSince.bits == 0
     readiness = TupleReadiness()
-    (readiness.isNew, readiness.waitsForContacts) = (isNew, isNew && waitsForContacts)
+    (readiness.isNew, readiness.bootstrapAt) = (isNew, bootstrapAt)
+  }
+
+  /// Makes a node ready that bootstraps a cluster.
+  ///
+  /// A node without stored tuples cannot tell its first start from a restart. Former members may still know its
+  /// address, so it first waits for them.
+  mutating func bootstrap(now: Instant) {
+    guard isEnabled, readiness.isNew, now < readiness.bootstrapAt else { return becomeReady(now: now) }
+    readiness.decideAt = readiness.bootstrapAt
   }
 
   /// Requests a new neighbour's summary, even when there is nothing to compare here.
   mutating func findReadiness(_ slot: Int, now: Instant) {
     // Replicas have no cluster to join.
     guard !readiness.isReached, !news.isKept else { return }
-    readiness.decideAt = now + TupleReadiness.patience
+    // Members that join a bootstrapping node do not prolong its wait, unless their summaries announce tuples.
+    if readiness.decideAt != readiness.bootstrapAt { readiness.decideAt = now + TupleReadiness.patience }
     askSummary(slot, at: now)
   }
 

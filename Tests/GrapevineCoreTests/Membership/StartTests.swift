@@ -10,11 +10,11 @@ struct StartTests {
 
   /// Starts a run on a machine, with a data directory or without one.
   private func start(
-    _ number: Int, id: UInt64? = nil, with disk: Disk? = nil, contacts: [Endpoint]? = nil, waits: Bool = true,
+    _ number: Int, id: UInt64? = nil, with disk: Disk? = nil, contacts: [Endpoint]? = nil,
     change: (inout Configuration) -> Void = { _ in }
   ) throws -> Member {
     var configuration = World.tuples
-    (configuration.waitsForContacts, configuration.joinTimeout) = (waits, .seconds(Int64.max))
+    configuration.joinTimeout = .seconds(Int64.max)
     configuration.membership?.name = "m\(number)"
     change(&configuration)
     let member = try world.add(number, id: id, configuration: configuration, knowsAddress: true)
@@ -94,12 +94,25 @@ struct StartTests {
     #expect(member.node.lifecycle == (refusers == 1 ? .connected : .disconnected))
   }
 
-  @Test func `without the option they are ready, and name the silent contact`() throws {
-    let members = try (2...3).map { try start($0, waits: false) }
-    world.run(20_000)
-    #expect(members.allSatisfy { $0.node.isReady })
-    let notice = members.flatMap(\.notices).first
-    #expect(notice?.kind == .contactsSilent && notice?.endpoint == contacts[0])
+  @Test func `a first member waits for former members, and newcomers do not prolong that wait`() throws {
+    let first = try start(1, contacts: []) { $0.bootstrapWait = .milliseconds(2_500) }
+    world.run(2_000)
+    let second = try start(2, contacts: [contacts[0]])
+    world.run(400)
+    #expect(!first.node.isReady && !second.node.isReady)
+    #expect(world.run(600) { first.node.isReady && second.node.isReady })
+  }
+
+  @Test(arguments: [false, true], [1_000, 10_000, 60_000, 3_600_000] as [UInt64])
+  func `a seed that restarts empty and without seeds is not ready before it has the tuples`(
+    isKill: Bool, outage: UInt64
+  ) throws {
+    let members = try cluster()
+    _ = world.stop(members[0], isKill: isKill)
+    world.run(outage)
+    let again = try start(1, id: 11, contacts: []) { $0.bootstrapWait = .milliseconds(2_500) }
+    #expect(world.run(20_000) { again.node.isReady })
+    #expect(again.node.tupleCount == 1)
   }
 
   @Test func `members with stores, and a newcomer after them, do not wait for a machine that is gone`() throws
@@ -113,7 +126,7 @@ struct StartTests {
     let members = try cluster()
     let disk = world.stop(members[2])
     _ = world.stop(members[0])
-    let back = try start(3, id: 13, with: disk, contacts: [contacts[0]], waits: false)
+    let back = try start(3, id: 13, with: disk, contacts: [contacts[0]])
     #expect(world.run(2_000) { back.node.isReady })
   }
 

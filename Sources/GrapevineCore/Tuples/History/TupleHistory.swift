@@ -32,7 +32,7 @@ extension TupleMap {
     var history = TupleHistory(
       sharedAt: watch.rightDate(of: dates.stored.at), sharedSince: watch.rightDate(of: dates.stored.since))
     // The next run has to wait for its contacts too.
-    if readiness.waitsForContacts, !readiness.isReached { history = TupleHistory() }
+    if readiness.isNew, !readiness.isReached { history = TupleHistory() }
     history.isProven = !dates.hasReleasedStore
     return history
   }
