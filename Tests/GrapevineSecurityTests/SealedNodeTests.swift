@@ -51,10 +51,9 @@ struct SealedNodeTests {
   @Test(arguments: ["127.0.0.1", "0.0.0.0"])
   func `a node whose only contact is itself founds the cluster`(host: String) async throws {
     let contact = reservedAddress()
-    var configuration = GossipNode.Configuration(
+    let configuration = GossipNode.Configuration(
       bind: host + contact.drop { $0 != ":" }, keys: try keys(0), contacts: [contact],
       joinTimeout: .seconds(60))
-    configuration.core.waitsForContacts = true
     let node = try await GossipNode(configuration)
     try await node.join()
     #expect(await node.isReady)

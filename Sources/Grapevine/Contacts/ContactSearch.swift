@@ -40,6 +40,9 @@ final class ContactSearch: @unchecked Sendable {
   private let fixed: [Endpoint]
   @exclusivity(unchecked) private var names: [Name]
   private let local: LocalFinder?
+  private let isConfined: Bool
+  /// The error of a name that leads to another machine, for a node without a key.
+  @exclusivity(unchecked) private(set) var exposure: NetworkExposure?
   private let lookUp: LookUp
   private let wake: @Sendable () -> Void
   private var standing = Standing.joining
@@ -59,16 +62,18 @@ final class ContactSearch: @unchecked Sendable {
   ///   - fixed: Contacts that need no search.
   ///   - names: Contacts that have names.
   ///   - local: The search on the local network; nil for none.
+  ///   - isConfined: Whether the node has no key, so that a name must resolve to loopback.
   ///   - wake: Makes the node's thread call `advance`.
   init(
-    fixed: [Endpoint], names: [String], local: LocalFinder? = nil, wake: @escaping @Sendable () -> Void,
+    fixed: [Endpoint], names: [String], local: LocalFinder? = nil, isConfined: Bool = false,
+    wake: @escaping @Sendable () -> Void,
     lookUp: @escaping LookUp = { text throws(AddressError) in try Endpoint.resolve(text) }
   ) {
     // Newcomers with the same list do not all ask the same member first.
     self.fixed = fixed.shuffled()
     self.names = names.map { Name(text: $0) }
     addresses = names.map { _ in [] }
-    self.local = local
+    (self.local, self.isConfined) = (local, isConfined)
     self.wake = wake
     self.lookUp = lookUp
   }
@@ -167,6 +172,12 @@ extension ContactSearch {
     hasAnswers = true
     switch result {
     case .success(let endpoints):
+      if isConfined, let endpoint = endpoints.mostLocal {
+        do { try NetworkExposure.check(endpoint, as: .seed) } catch {
+          exposure = error
+          return
+        }
+      }
       // The order of SRV records has a meaning, that of addresses has none between members.
       let isService = (try? Endpoint.isService(names[index].text)) == true
       names[index].endpoints = isService ? endpoints : endpoints.shuffled()

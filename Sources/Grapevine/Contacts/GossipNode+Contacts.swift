@@ -32,6 +32,7 @@ extension GossipNode {
     var failure: AddressError?
     let wake: @Sendable () -> Void = { [weak loop] in loop?.wake() }
     for address in addresses {
+      if isConfined, seat == nil { try NetworkExposure.check(address, as: .seed) }
       do {
         if address == LocalFinder.name {
           local = try local ?? localFinder(wake)
@@ -46,7 +47,7 @@ extension GossipNode {
       }
     }
     if fixed.isEmpty, names.isEmpty, local == nil, let failure { throw failure }
-    return ContactSearch(fixed: fixed, names: names, local: local, wake: wake)
+    return ContactSearch(fixed: fixed, names: names, local: local, isConfined: isConfined, wake: wake)
   }
 
   private func localFinder(_ wake: @escaping @Sendable () -> Void) throws -> LocalFinder {
@@ -75,6 +76,7 @@ extension NodeClient {
     if let contacts = search.advance(now: now, isJoining ? .joining : isSettled ? .linked : .alone) {
       driver.node.replaceContacts(contacts, now: now)
     }
+    if isJoining, search.exposure != nil { return driver.leave() }
     driver.node.setContactNames(search.addresses)
     for failure in search.takeFailures() {
       notices.send(Notice(.contactUnknown, name: failure.description))

@@ -81,8 +81,3 @@ package struct JoinDiagnosis: Sendable {
     return "this \(member) is bound to \(own), which other machines cannot reach: use \(bind) \(all):PORT"
   }
 }
-
-extension Endpoint {
-  /// Whether it is a port of a `MemoryNetwork`, which no socket reaches.
-  fileprivate var isInMemory: Bool { self == MemoryNetwork.endpoint(port: port) }
-}

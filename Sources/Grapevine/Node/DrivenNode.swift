@@ -26,8 +26,8 @@ public final class DrivenNode {
   /// Called by `receive` and `tick` for every delivered message that has a topic, which is the first
   /// argument. While this is nil, `onMessage` is called instead.
   public var onTopicMessage: ((String, MemberID, UInt64, UnsafeRawBufferPointer) -> Void)?
-  /// Called by `receive` and `tick` for every event.
-  public var onEvent: ((Event) -> Void)?
+  /// Called by `receive` and `tick` for every event. By default, warnings such as lost messages go to standard error.
+  public var onEvent: ((Event) -> Void)? = { $0.logEntry.printIfWarning() }
   /// Called by `receive` and `tick`, after `onEvent`, for every change of a member.
   public var onMember: ((MemberEvent) -> Void)?
   /// Called for every change of a tuple, by `receive`, `tick`, `publish` and `removeTuple`. When a callback writes a
@@ -46,13 +46,15 @@ public final class DrivenNode {
   public var onTransfer: ((TransferUpdate) -> Void)? {
     didSet { driver.effects.reportsLongMessages = onTransfer != nil }
   }
-  /// Called by `receive` and `tick` with notices for people, such as a clock that is wrong.
-  public var onNotice: ((Notice) -> Void)?
+  /// Called by `receive` and `tick` with notices for people, such as a clock that is wrong. By default, they go to
+  /// standard error.
+  public var onNotice: ((Notice) -> Void)? = { $0.logEntry.printIfWarning() }
 
   /// Creates a node bound to a UDP address; it is not a member yet.
   ///
   /// - Parameters:
-  ///   - bind: `host:port` or a multiaddress; port 0 picks a free port.
+  ///   - bind: `host:port` or a multiaddress; port 0 picks a free port. An address that other machines can reach
+  ///     requires keys in `layer`, or `configuration.isInsecure`.
   ///   - advertise: The address others reach this node at, where it differs from the bound one; port 0 stands for
   ///     the bound port.
   ///   - configuration: The limits and times of the protocol.
@@ -69,6 +71,8 @@ public final class DrivenNode {
     let socket = try UDPTransport(bind: bind)
     let transport = try layer?.wrap(socket) ?? socket
     let advertised = try advertise.map { try Endpoint.advertised($0, bound: transport.localEndpoint) }
+    var configuration: Configuration = configuration
+    configuration.awaitFormerMembers(at: bind)
     try self.init(
       transport: transport, advertised: advertised, configuration: configuration,
       dataDirectory: dataDirectory, signer: signer)
@@ -87,6 +91,7 @@ public final class DrivenNode {
     transport: any DatagramTransport, advertised: Endpoint? = nil, configuration: Configuration = .init(),
     dataDirectory: String? = nil, signer: (any FactAuthority)? = nil
   ) throws {
+    try NetworkExposure.check(transport, advertised: advertised, configuration)
     let keeper = try SnapshotKeeper(directory: dataDirectory, for: configuration)
     driver = try NodeDriver(
       configuration: configuration, transport: transport, advertised: advertised, keeper: keeper,
@@ -313,12 +318,14 @@ extension DrivenNode {
   /// Writes a tuple. It applies locally at once, and the next `send` sends it; see `Tuples.publish`.
   ///
   /// - Returns: The version written.
-  /// - Throws: `TupleError`, and nothing changed; with `wouldBlock`, receive and send before retrying.
+  /// - Throws: `TupleError`, and nothing changed. With `wouldBlock`, receive and send before retrying. A condition
+  ///   throws `notReady` until `isReady` is true.
   @discardableResult
   public func publish(
     _ key: TupleKey, _ value: [UInt8], lifetime: TupleLifetime = .permanent,
     if condition: TupleCondition? = nil
   ) throws(TupleError) -> TupleVersion {
+    if condition != nil { try requireWholeMap() }
     let version = try driver.publish(value, at: key, lifetime: lifetime, if: condition)
     report()
     return version
@@ -332,12 +339,18 @@ extension DrivenNode {
   public func removeTuple(
     _ key: TupleKey, if condition: TupleCondition? = nil
   ) throws(TupleError) -> TupleVersion? {
+    if condition != nil || tuple(key) == nil { try requireWholeMap() }
     let version = try driver.removeTuple(key, if: condition)
     report()
     return version
   }
 
-  /// Returns the tuple of a key, as far as this node knows; nil when there is none.
+  private func requireWholeMap() throws(TupleError) {
+    guard isReady || lifecycle == .leaving || lifecycle == .destroyed else { throw .notReady }
+  }
+
+  /// Returns the tuple of a key, as far as this node knows; nil when there is none. Until `isReady` is true, the
+  /// cluster's tuples may still be missing.
   public func tuple(_ key: TupleKey) -> Tuple? { driver.tuple(at: key) }
 
   /// Returns the tuples with keys that begin with `prefix`, in order of their keys; all of them by default.

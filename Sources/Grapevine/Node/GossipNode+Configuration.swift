@@ -6,8 +6,8 @@ import GrapevineTransport
 extension GossipNode {
   /// The settings of a node: its address, seeds, storage and encryption.
   ///
-  /// The defaults create an unencrypted node on a free UDP port that stores nothing on disk. A production
-  /// service usually sets ``bind``, ``contacts``, ``layer`` and ``dataDirectory``. Protocol limits and
+  /// The defaults create a node on a free UDP port of loopback that stores nothing on disk. A cluster across
+  /// machines needs a key. A production service usually sets ``bind``, ``contacts``, ``layer`` and ``dataDirectory``. Protocol limits and
   /// timeouts are in ``core``.
   public struct Configuration: Sendable {
     /// The address to listen on, as `host:port` or a multiaddress. Port 0 picks a free port.
@@ -15,8 +15,24 @@ extension GossipNode {
     /// For Unix sockets, use `unix:DIRECTORY`, or `unix:DIRECTORY/NUMBER` to choose the node's number
     /// yourself.
     ///
-    /// Default: `0.0.0.0:0`, a free port on every IPv4 address.
-    public var bind: String
+    /// An address that other machines can reach requires a key in ``layer``, or ``isInsecure``.
+    ///
+    /// Default: `127.0.0.1:0`, a free port on loopback. With a key or ``isInsecure``, the default is
+    /// `0.0.0.0:0`, a free port on every IPv4 address.
+    public var bind: String {
+      get { chosenBind ?? (layer == nil && !isInsecure ? "127.0.0.1:0" : "0.0.0.0:0") }
+      set { chosenBind = newValue }
+    }
+    /// The value of `bind` if the program has set one.
+    private(set) var chosenBind: String?
+    /// Whether a node without a key may listen on a network. Anyone who reaches it can then join the cluster,
+    /// read all data and change it, so use it only on a network that you trust.
+    ///
+    /// Default: `false`, so a node without a key listens only on loopback or on Unix sockets.
+    public var isInsecure: Bool {
+      get { core.isInsecure }
+      set { core.isInsecure = newValue }
+    }
     /// The address at which other members reach this node, as `host:port` or a multiaddress.
     ///
     /// Set it if that address differs from ``bind``, for example behind NAT or in a container with a
@@ -30,7 +46,8 @@ extension GossipNode {
     ///
     /// Each node needs its own directory. The node creates the directory if its parent exists. Between
     /// `leave` and the next start, the directory also contains the retained messages; see
-    /// `Configuration.savesLog`. To persist tuples, also set ``tupleStorage``.
+    /// `Configuration.savesLog`. Tuples need a ``tupleStorage``: without one, `publish` throws rather than
+    /// confirm a tuple that a restart would lose.
     ///
     /// Default: nil, so nothing is saved.
     public var dataDirectory: String?
@@ -69,7 +86,7 @@ extension GossipNode {
     ///
     /// Datagrams still fit into `core.datagramLimit`, so a layer slightly reduces the space for messages.
     ///
-    /// Default: nil, so traffic is not encrypted.
+    /// Default: nil, so traffic is not encrypted, and the node stays on loopback.
     public var layer: (any DatagramLayer)?
 
     /// Signs the membership updates that this node sends about itself, and verifies the updates of other
@@ -94,8 +111,14 @@ extension GossipNode {
 
     /// A closure that receives the node's log entries.
     ///
-    /// Default: nil, so nothing is logged.
-    public var logger: Logger?
+    /// Default: a closure that prints warnings and errors to standard error. Set it to `{ _ in }` to print
+    /// nothing.
+    public var logger: Logger? = { $0.printIfWarning() }
+
+    /// Whether `join`, reads and conditional writes wait until the node is ready.
+    ///
+    /// Default: `true`. An agent instead tells each client whether an answer is complete.
+    package var waitsUntilReady: Bool = true
 
     /// The network transport of a node. Members of a cluster may use different transports, as long as any two
     /// members that connect have one in common.
@@ -112,8 +135,8 @@ extension GossipNode {
     }
 
     /// Creates a configuration.
-    public init(bind: String = "0.0.0.0:0", core: GrapevineCore.Configuration = .init()) {
-      self.bind = bind
+    public init(bind: String? = nil, core: GrapevineCore.Configuration = .init()) {
+      chosenBind = bind
       self.core = core
     }
 
@@ -123,7 +146,7 @@ extension GossipNode {
     ///   - bind: The address to listen on; see `bind`.
     ///   - name: The member's name, up to `Member.nameLimit` bytes. It must be unique among living members.
     ///   - tags: Metadata that all members can read, up to `Member.tagLimit` bytes in total.
-    public init(bind: String = "0.0.0.0:0", name: String, tags: [String: String] = [:]) {
+    public init(bind: String? = nil, name: String, tags: [String: String] = [:]) {
       self.init(bind: bind)
       core.membership?.name = name
       core.membership?.tags = tags
@@ -145,10 +168,10 @@ extension GossipNode {
     ///   - joinTimeout: How long to try to join; `.seconds(Int64.max)` retries forever.
     ///   - network: An in-memory network to use instead of sockets.
     ///   - core: The protocol's limits and timeouts. The other arguments override the matching values in it.
-    ///   - logger: A closure that receives the node's log entries.
+    ///   - logger: A closure that receives the node's log entries. By default, warnings go to standard error.
     @_disfavoredOverload
     public init(
-      bind: String = "0.0.0.0:0", advertise: String? = nil, name: String? = nil,
+      bind: String? = nil, advertise: String? = nil, name: String? = nil,
       tags: [String: String]? = nil,
       clusterName: String? = nil, keys: (any DatagramLayer)? = nil, dataDirectory: String? = nil,
       tupleStorage: (any TupleStorage)? = nil, contacts: [String] = [], joinTimeout: Duration? = nil,
@@ -160,9 +183,8 @@ extension GossipNode {
       if let clusterName { self.core.clusterName = clusterName }
       if let joinTimeout { self.core.joinTimeout = joinTimeout }
       (self.advertise, layer, self.dataDirectory) = (advertise, keys, dataDirectory)
-      (self.tupleStorage, self.contacts, self.network, self.logger) = (
-        tupleStorage, contacts, network, logger
-      )
+      (self.tupleStorage, self.contacts, self.network) = (tupleStorage, contacts, network)
+      if let logger { self.logger = logger }
     }
   }
 }

@@ -25,6 +25,14 @@ extension GossipNode.Configuration {
   }
 }
 
+extension Configuration {
+  /// Makes a node that bootstraps a cluster first wait for former members, unless it picks a new port at each start.
+  mutating func awaitFormerMembers(at bind: String) {
+    // Chosen here: members try an absent seed every second, and commands wait 3 s for an agent to become ready.
+    if (try? Endpoint.resolve(bind))?.first?.port != 0 { bootstrapWait = .milliseconds(2_500) }
+  }
+}
+
 extension GossipNode {
   /// Returns the endpoint of a contact; nil when it has a host name, which must be resolved.
   ///

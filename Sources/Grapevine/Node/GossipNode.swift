@@ -7,15 +7,15 @@ import Synchronization
 /// A member of a cluster, embedded in your program.
 ///
 /// Create a node, call ``join(_:)``, and then use the node to broadcast messages, follow ``members`` and
-/// share ``tuples`` (key-value pairs). Call ``leave()`` before your program exits, so that queued messages
-/// are sent. In a server, ``run()`` joins the cluster, and leaves it when its task is cancelled.
+/// share ``tuples`` (key-value pairs). When you are done, call ``leave()``. A node also leaves when you
+/// release it or your program exits, so queued messages are still sent. In a server, ``run()`` joins the cluster, and leaves it when its task is cancelled.
 ///
 /// Before the node joins, you can subscribe, offer roles and write tuples. Sending throws an error, and loops
 /// over messages wait for the join. If the node has not begun to join 5 s after you created it, it reports
 /// the notice `notJoined`. After `leave`, sending and writing throw, and new sequences finish at once.
 ///
 /// The node runs on its own thread, which is also this actor's executor. The thread and its file descriptors
-/// are freed when the node leaves, or when you release the last reference to it.
+/// are freed when the node has left.
 ///
 /// If several tasks read the same kind of sequence, they either share its elements or each receive a copy:
 ///
@@ -84,7 +84,7 @@ public actor GossipNode {
   public nonisolated let tupleRecovery: TupleRecovery
   /// What the tuple store found when it was opened, such as damaged records.
   public nonisolated let tupleStoreFindings: TupleStoreFindings
-  /// The closure that receives the node's log entries, from ``Configuration/logger``; nil if none is set.
+  /// The closure that receives the node's log entries, from ``Configuration/logger``.
   public nonisolated let logger: Logger?
   package nonisolated let memoryBudget: Int?
   /// The bytes of the memory budget that nothing uses at present.
@@ -94,6 +94,13 @@ public actor GossipNode {
   /// Whether the node seals what it sends, and whether it accepts plain datagrams.
   package nonisolated var sealing: (seals: Bool, acceptsPlain: Bool) { layer?.step ?? (false, true) }
 
+  /// Whether the node listens beyond its own machine without a key.
+  package nonisolated let isOpenToNetwork: Bool
+  /// Whether the node has no key, and must therefore stay on its own machine.
+  nonisolated let isConfined: Bool
+  /// Whether the node has a data directory but no tuple store, so that its user may expect tuples to persist.
+  nonisolated let lacksTupleStorage: Bool
+  private nonisolated let departure: NodeDeparture
   /// The contacts of the configuration.
   nonisolated let contacts: [String]
   nonisolated let startedAt = MonotonicClock.now()
@@ -120,7 +127,7 @@ public actor GossipNode {
   /// - Throws: `TransportError` if the address cannot be bound, `AddressError` if other members could not
   ///   reach the advertised address, `ConfigurationError` if a setting is invalid, `SnapshotError` if the
   ///   data directory is unusable, `TupleStoreError` if the tuple store is unusable, or an error from
-  ///   `layer`.
+  ///   `layer`. Without a key, it also throws if an address is not on loopback; see ``Configuration/isInsecure``.
   public init(_ configuration: Configuration = .init()) async throws {
     let transport = try configuration.openTransport()
     let lossy = configuration.withFaults(transport)
@@ -130,6 +137,8 @@ public actor GossipNode {
     let advertised = try configuration.advertise.map {
       try Endpoint.advertised($0, bound: transport.localEndpoint)
     }
+    try NetworkExposure.check(carrier, advertised: advertised, configuration.core)
+    if configuration.network == nil { configuration.core.awaitFormerMembers(at: configuration.bind) }
     try self.init(
       configuration, transport: carrier, advertised: advertised,
       tupleKeeper: try await .open(configuration.tupleStorage), seat: (transport as? StreamTransport)?.seat)
@@ -177,9 +186,20 @@ public actor GossipNode {
     loop = try EventLoop()
     let keeper = try SnapshotKeeper(directory: configuration.dataDirectory, for: core)
     snapshotRecovery = keeper?.recovery ?? .none
+    isConfined = transport.isConfined(by: core)
+    isOpenToNetwork = transport.counters.layer == nil && transport.localEndpoint.isOnNetwork
+    lacksTupleStorage = keeper != nil && tupleKeeper == nil
+    // On the default address, the node would silently start a second cluster.
+    if isConfined, configuration.chosenBind == nil,
+      let saved = keeper?.recalled.members.map(\.endpoint).mostLocal
+    {
+      try NetworkExposure.check(saved, as: .savedMember)
+    }
     client = try NodeClient(
       configuration: core, transport: transport, advertised: advertised, keeper: keeper,
       tupleKeeper: tupleKeeper, signer: configuration.signer, log: configuration.logger.map(NodeLog.init))
+    client.readiness.isEnabled = configuration.waitsUntilReady
+    departure = NodeDeparture(of: client, on: loop, seat: seat)
     tupleWriter = tupleKeeper?.writer
     tupleRecovery = tupleKeeper?.recovery ?? .none
     tupleStoreFindings = tupleKeeper?.findings ?? .init()
@@ -201,6 +221,7 @@ public actor GossipNode {
     logStart()
     try loop.watch(transport.fileDescriptor)
     loop.attach(client)
+    departure.leaveAtExit()
   }
 
   /// Reports disk errors, and wakes the event loop to retry.
@@ -215,10 +236,7 @@ public actor GossipNode {
     }
   }
 
-  deinit {
-    loop.stop()
-    client.finish()
-  }
+  deinit { departure.didReleaseNode() }
 }
 
 // Membership.
@@ -240,35 +258,24 @@ extension GossipNode {
 
   /// Waits until the node has received the cluster's member list and tuples.
   ///
-  /// Reads return partial results until then, so call this method after `join` and before you serve requests.
-  /// If the node has not joined yet, the method waits until another task has called `join` or `run()`.
-  ///
-  /// ```swift
-  /// try await node.join(["10.0.0.1:7946"])
-  /// guard await node.waitUntilReady() else { return }
-  /// let limit = await node.tuples.text("limits/upload")
-  /// ```
+  /// `join` itself returns only when the node is ready. Use this method when another task calls `join` or
+  /// `run()`, for example to start accepting requests once the node can answer them.
   ///
   /// - Returns: `false` if the node left before it was ready, or if the task was cancelled.
   @discardableResult
   public func waitUntilReady() async -> Bool {
-    while !isReady {
-      guard !Task.isCancelled, !client.hasLeft else { return false }
-      await withTaskCancellationHandler {
-        await withCheckedContinuation { client.waitForReadiness($0) }
-      } onCancel: {
-        Task { await self.wakeReadinessWaiters() }
-      }
-    }
-    return true
+    await waitForReadiness { _ in true }
+    return isReady
   }
 
-  private func wakeReadinessWaiters() { client.wakeReadinessWaiters() }
-
-  /// Joins a cluster through the first seed that answers, and returns once the node knows the other members.
+  /// Joins a cluster through the first seed that answers, and returns once the node is ready.
+  ///
+  /// A ready node has the cluster's member list and tuples. If the node meets only other new members, it waits
+  /// for all its seeds, because a missing seed may hold the tuples.
   ///
   /// A seed is any running member of the cluster. If you pass no addresses, the node uses
-  /// ``Configuration/contacts``. If that list is empty too, the node bootstraps a new cluster.
+  /// ``Configuration/contacts``. If that list is empty too, the node bootstraps a new cluster. On a fixed
+  /// port it first waits up to 3 s, in case it has restarted and its former members reconnect.
   ///
   /// A node without seeds first tries any members saved in its data directory. If none answers within
   /// `joinTimeout`, the node bootstraps a new cluster and continues to look for the saved members.
@@ -288,7 +295,7 @@ extension GossipNode {
   ///   there is another seed.
   /// - Throws: `AddressError` if no seed resolves to an address, `JoinError` if no seed answers within
   ///   `joinTimeout` or another member uses this node's name, or `TransportError` if the local network cannot
-  ///   be searched.
+  ///   be searched. Without a key, it also throws if a seed is not on loopback.
   public nonisolated func join(_ addresses: [String] = []) async throws {
     let addresses = addresses.isEmpty ? contacts : addresses
     guard !addresses.isEmpty else { return try await join(endpoints: []) }
@@ -310,8 +317,9 @@ extension GossipNode {
   /// cluster.
   ///
   /// - Throws: `JoinError` if no seed answers within `joinTimeout` or another member uses this node's name;
-  ///   `CancellationError` if the task is cancelled before a seed answers.
+  ///   `CancellationError` if the task is cancelled before the node is ready.
   public func join(endpoints contacts: [Endpoint]) async throws {
+    for contact in contacts where isConfined { try NetworkExposure.check(contact, as: .seed) }
     try await join(contacts, through: nil)
   }
 
@@ -331,6 +339,7 @@ extension GossipNode {
     try Task.checkCancellation()
     // `leave` was called while it joined.
     guard !client.hasLeft else { throw JoinError.hasLeft }
+    if let exposure = search?.exposure { throw exposure }
     if let failure = search?.failure { throw failure }
     throw JoinError(unanswered: search?.labels ?? contacts.map(\.text), refusals: client.refusals)
   }
@@ -341,7 +350,7 @@ extension GossipNode {
 
   private func giveUpJoining() { client.giveUpJoining() }
 
-  /// Leaves the cluster gracefully. Call it before your program exits, or your last messages may be lost.
+  /// Leaves the cluster gracefully.
   ///
   /// The node first hands over the keys of its roles, and lets running calls to its actors finish. It then
   /// waits up to `leaveTimeout` to send its queued broadcasts, and as long again for neighbours to receive
@@ -352,21 +361,7 @@ extension GossipNode {
   /// directory and the tuple store. You can also call it from a cancelled task.
   public func leave() async {
     await drain()
-    client.warnOfLastTuples()
-    await withCheckedContinuation { client.leave($0) }
-    if let keeper = client.driver.keeper, !client.hasCrashed {
-      await client.waitForReaders()
-      if let messages = client.driver.lastMessages() {
-        await keeper.finish(client.driver.lastSnapshot(), messages)
-      }
-    }
-    await tupleWriter?.finish()
-    if !client.hasCrashed { client.driver.saveLog() }
-    client.driver.keeper?.place.close()
-    await loop.stopAndWait()
-    client.closeTransport()
-    seat?.release()
-    await finishLog()
+    await departure.leave()
   }
 
   /// The members to which this node currently has a direct link.
@@ -379,18 +374,7 @@ extension GossipNode {
   }
 
   /// The node's counters since it was created.
-  public var statistics: Statistics {
-    let snapshots = client.driver.keeper?.writer.record ?? .init()
-    return Statistics(
-      core: client.driver.node.counters, transport: client.driver.transport.counters,
-      unread: client.inbox.unreadCount &+ client.directInbox.unread, missed: client.missedCount,
-      undecodable: client.inbox.types.failureCount,
-      eventsLost: client.events.lostCount &+ client.transfers.lostCount
-        &+ (client.log?.lostCount ?? 0),
-      snapshotsWritten: snapshots.written,
-      snapshotFailures: snapshots.failures, snapshotFailure: snapshots.lastFailure,
-      tupleStore: client.driver.tupleKeeper?.record, logFailure: client.driver.keeper?.taken.logFailure)
-  }
+  public var statistics: Statistics { client.statistics }
 
   /// Returns a stream of future events: lifecycle changes, changes of neighbours and members, and gaps (lost
   /// messages).

@@ -23,7 +23,7 @@ struct JoinReminder {
 
 extension Notice.Kind {
   /// Your program has not called `join` or `run()` for 5 s since it created this node, or since a join failed.
-  /// Until it does, loops over messages receive nothing, and `waitUntilReady`, `runAsOwner` and calls to
+  /// Until it does, loops over messages and watches receive nothing, and `waitUntilReady`, `runAsOwner` and calls to
   /// entities wait.
   ///
   /// Call `join` or `run()` before you wait for the node, or wait in another task. If your program only takes

@@ -55,20 +55,29 @@ extension NodeClient {
     }
   }
 
-  /// Returns the present tuples and all later changes.
+  /// Returns the present tuples and all later changes. Until the node is ready, the watch yields nothing.
   func watchTuples(_ scope: TupleScope, renewals: Bool) -> TupleWatch {
     // The present tuples include earlier changes. Reporting those now keeps them out of the new watch.
     reportChanges()
-    var present: [Tuple]
-    if case .key(let key) = scope {
-      present = driver.tuple(at: key).map { [$0] } ?? []
-    } else {
-      present = driver.node.tuples(prefix: scope.start)
-    }
-    if driver.node.lifecycle == .destroyed { present = [] }
-    let subscription = tuples.subscribe(to: scope, renewals: renewals, present: present)
+    let subscription: Subscription<TupleQueue> = tuples.subscribe(
+      to: scope, renewals: renewals, isWatch: true)
+    if readiness.isOpen { begin(subscription.queue) }
     driver.wantChanges(true)
     return TupleWatch(subscription: subscription)
+  }
+
+  /// Starts the watches that have waited for the node to become ready.
+  func beginWatches() {
+    reportChanges()
+    for queue in tuples.queues where queue.awaitsSnapshot { begin(queue) }
+  }
+
+  private func begin(_ queue: TupleQueue) {
+    guard driver.node.lifecycle != .destroyed else { return }
+    guard case .key(let key) = queue.scope else {
+      return queue.begin(with: driver.node.tuples(prefix: queue.scope.start))
+    }
+    queue.begin(with: driver.tuple(at: key).map { [$0] } ?? [])
   }
 }
 

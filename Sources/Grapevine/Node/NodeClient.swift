@@ -68,7 +68,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
   @exclusivity(unchecked) var tupleObserver: ((TupleKey, () -> Tuple?) -> Void)?
   /// The deadline of the wait for the member list after joining; `never` when nobody waits.
   @exclusivity(unchecked) private var joinLatest = Instant.never
-  @exclusivity(unchecked) private var readinessWaiters: [CheckedContinuation<Void, Never>] = []
+  let readiness: ReadinessGate = ReadinessGate()
   private var leaveWaiters: [CheckedContinuation<Void, Never>] = []
   /// The socket, when the node has one alone; it can move to another address.
   var socket: UDPTransport?
@@ -168,7 +168,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
     if isLeaveWanted { leaveWhenSent() }
     wait.deadline = min(driver.nextDeadline, directInbox.nextDeadline)
     if isLeaveWanted { wait.deadline = min(wait.deadline, leaveLatest) }
-    if reminder.takeIfDue(now: start) { notices.send(Notice(.notJoined)) }
+    if reminder.takeIfDue(now: start) { remindOfJoining() }
     wait.deadline = min(wait.deadline, min(joinLatest, reminder.deadline))
     if let search { wait.deadline = min(wait.deadline, search.deadline) }
     wait.wantsReadable = !mustHold
@@ -323,9 +323,9 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
     if !driver.effects.transfers.isEmpty { reportTransfers() }
     if !driver.effects.notices.isEmpty { reportNotices() }
     if !driver.effects.events.isEmpty { reportEvents() }
+    if driver.node.isReady, readiness.open() { beginWatches() }
     settleJoin()
     if !deferredOffers.isEmpty, driver.node.isReady { deferredOffers.publish(in: roles, driver: driver) }
-    if !readinessWaiters.isEmpty, driver.node.isReady || hasLeft { wakeReadinessWaiters() }
     if hasLeft, driver.node.lifecycle == .disconnected || driver.node.lifecycle == .initialized {
       // Its sequences have ended, so it will not join again.
       reportChanges()
@@ -371,9 +371,10 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
     } else {
       reminder.cancel()
     }
+    readiness.didEnter(lifecycle)
     outbox.stage.setOpen(lifecycle == .connected)
     if lifecycle == .connected { directInbox.overhear?(.joined) }
-    if lifecycle == .connected { joinLatest = MonotonicClock.now() + Self.listTime }
+    if lifecycle == .connected, !readiness.isEnabled { joinLatest = MonotonicClock.now() + Self.listTime }
     guard lifecycle == .disconnected || lifecycle == .destroyed else { return }
     endJoin(isConnected: false)
     search = nil
@@ -385,9 +386,13 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
 
 // Waiting to be a member that knows the others.
 extension NodeClient {
-  /// Ends an attempt to join once the node knows the other members, so that it can send to them.
+  /// Ends an attempt to join once the node is ready. An agent waits only until it knows the other members, so that it can send
+  /// to them.
   private func settleJoin() {
-    guard joinLatest != .never, driver.node.knowsMembers || MonotonicClock.now() >= joinLatest else { return }
+    guard !joinWaiters.isEmpty else { return }
+    let canSend: Bool =
+      joinLatest != .never && (driver.node.knowsMembers || MonotonicClock.now() >= joinLatest)
+    guard canSend || driver.node.isReady else { return }
     endJoin(isConnected: driver.node.lifecycle == .connected)
   }
 
@@ -397,15 +402,12 @@ extension NodeClient {
     (joinWaiters, joinLatest) = ([], .never)
   }
 
-  /// Calls back when the node may have become ready.
-  func waitForReadiness(_ waiter: CheckedContinuation<Void, Never>) {
-    readinessWaiters.append(waiter)
-    if driver.node.isReady || hasLeft { wakeReadinessWaiters() }
-  }
+  /// Whether a node that has not joined is still within the time that a program may need to set itself up.
+  var mayJoinSoon: Bool { reminder.deadline != .never }
 
-  func wakeReadinessWaiters() {
-    for waiter in readinessWaiters { waiter.resume() }
-    readinessWaiters = []
+  private func remindOfJoining() {
+    notices.send(Notice(.notJoined))
+    readiness.wake()
   }
 }
 
@@ -429,9 +431,9 @@ extension NodeClient {
     report()
   }
 
-  /// Ends an attempt to join; does nothing when it has succeeded.
+  /// Ends an attempt to join. A node that has already been accepted stays a member.
   func giveUpJoining() {
-    guard driver.node.lifecycle == .joining else { return }
+    guard driver.node.lifecycle == .joining else { return endJoin(isConnected: false) }
     driver.leave()
     report()
   }

@@ -53,6 +53,7 @@ final class NodeDriver {
     try configuration.validate()
     var configuration = configuration
     configuration.membership?.identityKey = signer?.publicKey ?? []
+    configuration.keptBytes = configuration.keptBytes ?? Configuration.usualKeptBytes
     configuration.hasStore = tupleKeeper != nil
     configuration.pagesRemovedKeys = tupleKeeper?.writer.keepsRemains ?? true
     configuration.leaveRoom(transport.overhead)

@@ -25,13 +25,6 @@ extension GossipNode {
     client.log?.add(LogEntry(.warning, JoinDiagnosis.text(cause, at: contacts), ["event": "joining"]))
   }
 
-  /// Logs what could not be written to the disk, and ends the log.
-  func finishLog() async {
-    guard let log = client.log else { return }
-    statistics.diskFailures.forEach { log.add(LogEntry(.warning, $0, ["event": "disk"])) }
-    await log.finish()
-  }
-
   /// The number of tuples that end with this node: it is the last of its cluster and has no store.
   package var tuplesAtRisk: Int { client.tuplesAtRisk }
 }
@@ -42,13 +35,19 @@ extension NodeClient {
     return isLast && driver.tupleKeeper == nil ? driver.node.tupleCount : 0
   }
 
+  /// Logs what could not be written to the disk.
+  func logDiskFailures() {
+    guard let log else { return }
+    statistics.diskFailures.forEach { log.add(GossipNode.LogEntry(.warning, $0, ["event": "disk"])) }
+  }
+
   /// Logs that tuples end with this node, if they do.
-  func warnOfLastTuples() {
+  func logLastTuples() {
     guard let log, !hasLeft, tuplesAtRisk > 0 else { return }
     let text =
       "this node is the last of its cluster and has no store, so its \(counted(tuplesAtRisk, "tuple")) will be lost: "
       + "set tupleStorage to keep tuples"
-    log.add(GossipNode.LogEntry(.warning, text, ["event": "tuples"]))
+    log.add(GossipNode.LogEntry(.info, text, ["event": "tuples"]))
   }
 
   /// The entry for an event, with the names of the members in it.
@@ -63,6 +62,9 @@ extension NodeClient {
 }
 
 extension Event {
+  /// The entry for the event, without the names of members.
+  var logEntry: GossipNode.LogEntry { GossipNode.LogEntry(logLevel, text { _ in nil }, metadata) }
+
   fileprivate var logLevel: GossipNode.LogEntry.Level {
     switch self {
     case .neighbourUp, .neighbourDown: .debug

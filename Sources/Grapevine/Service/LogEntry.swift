@@ -1,6 +1,7 @@
 // The log of a node, as applications receive it.
 
 import GrapevineCore
+import GrapevinePlatform
 
 extension GossipNode {
   /// Receives the entries of a node's log, one at a time and in order.
@@ -48,5 +49,12 @@ extension GossipNode {
 
     /// The level and the message, such as `warning: member failed: web-1 at 10.0.0.4:7946`.
     public var description: String { "\(level): \(message)" }
+
+    /// Prints a warning or an error to standard error, for programs that have set no logger.
+    func printIfWarning() {
+      guard level >= .warning else { return }
+      let line: String = "grapevine: \(self)\n"
+      _ = write(STDERR_FILENO, line, line.utf8.count)
+    }
   }
 }

@@ -21,9 +21,9 @@ final class TupleFeed: Sendable {
 
   /// Returns a new reader's subscription, which ends at once when the feed has ended.
   ///
-  /// - Parameter present: The present tuples, which are returned first; nil for changes only.
-  func subscribe(to scope: TupleScope, renewals: Bool, present: [Tuple]?) -> Subscription<TupleQueue> {
-    let queue = TupleQueue(scope, renewals: renewals, present: present)
+  /// - Parameter isWatch: Whether the reader first receives the present tuples.
+  func subscribe(to scope: TupleScope, renewals: Bool, isWatch: Bool) -> Subscription<TupleQueue> {
+    let queue = TupleQueue(scope, renewals: renewals, isWatch: isWatch)
     let id = readers.add(queue)
     if id == nil { queue.finish() }
     return Subscription(queue) { [readers] in if let id { readers.remove(id) } }

@@ -14,6 +14,7 @@ final class TupleQueue: Sendable {
     var places: [[UInt8]: Int] = [:]
     var waiters = Waiters<TupleNews?>()
     var isFinished = false
+    var awaitsSnapshot: Bool = false
   }
 
   let scope: TupleScope
@@ -25,17 +26,26 @@ final class TupleQueue: Sendable {
   /// - Parameters:
   ///   - scope: The keys to watch.
   ///   - renewals: Whether the reader wants renewals.
-  ///   - present: The present tuples, which are returned first; nil for changes alone.
-  init(_ scope: TupleScope, renewals: Bool, present: [Tuple]?) {
+  ///   - isWatch: Whether the present tuples come first. The queue then ignores changes until `begin`.
+  init(_ scope: TupleScope, renewals: Bool, isWatch: Bool) {
     self.scope = scope
     self.renewals = renewals
-    guard let present else { return }
-    state.withLock { state in
+    state.withLock { $0.awaitsSnapshot = isWatch }
+  }
+
+  var awaitsSnapshot: Bool { state.withLock { $0.awaitsSnapshot } }
+
+  /// Queues the present tuples and `upToDate`. Changes follow them.
+  func begin(with present: [Tuple]) {
+    let served: [(UnsafeContinuation<TupleNews?, Never>, TupleNews?)] = state.withLock { state in
+      state.awaitsSnapshot = false
       state.entries.reserveCapacity(present.count + 1)
       state.places.reserveCapacity(present.count)
       for tuple in present { state.append(.present(tuple), of: tuple.key) }
       state.entries.append(.upToDate)
+      return (0...present.count).compactMap { _ in state.waiters.takeFirst().map { ($0, state.popFirst()) } }
     }
+    for (waiter, news) in served { waiter.resume(returning: news) }
   }
 
   /// The number of queued entries.
@@ -46,7 +56,7 @@ final class TupleQueue: Sendable {
   /// - Returns: A function that resumes a waiting reader, to be called outside of all locks; nil when none waits.
   func put(_ change: TupleChange) -> (@Sendable () -> Void)? {
     let waiter = state.withLock { state -> UnsafeContinuation<TupleNews?, Never>? in
-      guard !state.isFinished else { return nil }
+      guard !state.isFinished, !state.awaitsSnapshot else { return nil }
       if state.merge(change) { return nil }
       guard change.kind != .renewed || renewals else { return nil }
       // Readers wait only while the queue is empty, so nothing precedes this change.

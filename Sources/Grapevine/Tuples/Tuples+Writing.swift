@@ -9,7 +9,8 @@ extension Tuples {
   /// You can write before the node has joined; the tuples are then replicated after it joins. If neighbours
   /// cannot keep up, the method waits (back pressure).
   ///
-  /// A condition is checked only against this node's copy of the map. If two members write the same key
+  /// A conditional write waits until the node is ready, and throws `TupleError.notReady` if the node does not join.
+  /// The condition is checked only against this node's copy of the map. If two members write the same key
   /// concurrently, both writes succeed, and the higher version eventually wins. A condition therefore avoids
   /// needless writes, and is safe among the tasks of one node. Do not use it for a distributed lock or leader
   /// election, which require consensus.
@@ -19,7 +20,8 @@ extension Tuples {
   ///   - value: The value, up to `TupleRules.valueLimit` bytes.
   ///   - lifetime: Whether the tuple is permanent, has a TTL, or is ephemeral.
   ///   - condition: A condition for the write, or nil to write unconditionally.
-  ///   - acknowledged: Whether to wait until the write is on this node's disk.
+  ///   - acknowledged: Whether to wait until the write is on this node's disk. A node with a `dataDirectory` but
+  ///     no `tupleStorage` cannot store tuples, so it throws `ConfigurationError` unless you pass `.taken`.
   /// - Returns: The version of the write.
   /// - Throws: `TupleError` if nothing was written. `TupleStoreError` if the write is applied in the cluster
   ///   but is not on this node's disk yet; the node retries the disk write. `CancellationError` if the task
@@ -39,6 +41,8 @@ extension Tuples {
     _ key: TupleKey, _ value: [UInt8], lifetime: TupleLifetime, if condition: TupleCondition?,
     acknowledged: TupleAcknowledgement, didWrite: @Sendable () -> Void
   ) async throws -> TupleVersion {
+    try checkStorage(for: lifetime, acknowledged)
+    if condition != nil { try await requireWholeMap() }
     let written = try await node.retry { client in
       try client.writeTuple(acknowledged) { driver throws(TupleError) in
         let version: TupleVersion = try driver.publish(value, at: key, lifetime: lifetime, if: condition)
@@ -103,6 +107,7 @@ extension Tuples {
     contentsOf tuples: [(key: TupleKey, value: [UInt8])], lifetime: TupleLifetime = .permanent,
     acknowledged: TupleAcknowledgement = .stored
   ) async throws -> [TupleVersion] {
+    try checkStorage(for: lifetime, acknowledged)
     var versions: [TupleVersion] = []
     versions.reserveCapacity(tuples.count)
     var ticket: UInt64 = 0
@@ -125,6 +130,9 @@ extension Tuples {
   public nonisolated(nonsending) func remove(
     _ key: TupleKey, if condition: TupleCondition? = nil, acknowledged: TupleAcknowledgement = .stored
   ) async throws -> TupleVersion? {
+    if !node.client.readiness.isOpen, await node.presentTuple(key) == nil || condition != nil {
+      try await requireWholeMap()
+    }
     let written = try await node.retry { client in
       try client.writeTuple(acknowledged) { driver throws(TupleError) in
         try driver.removeTuple(key, if: condition)
@@ -148,6 +156,29 @@ extension Tuples {
     try await node.retry { client in
       try client.writeTuple(.taken) { driver throws(TupleError) in try driver.merge(stored) }
     }.result
+  }
+
+  /// Waits until the node is ready, and throws if it does not become ready.
+  private nonisolated(nonsending) func requireWholeMap() async throws {
+    await node.waitForTuples(evenWithoutSeeds: true)
+    guard !node.client.readiness.isOpen else { return }
+    try Task.checkCancellation()
+    throw await node.withClient { $0.hasLeft ? TupleError.ended : .notReady }
+  }
+
+  /// Throws if a tuple should outlive this run, and the node has a data directory that would not store it.
+  private func checkStorage(for lifetime: TupleLifetime, _ acknowledged: TupleAcknowledgement)
+    throws(ConfigurationError)
+  {
+    guard node.lacksTupleStorage, acknowledged == .stored else { return }
+    switch lifetime {
+    case .ephemeral, .renewed: return
+    case .permanent, .expires:
+      throw ConfigurationError(
+        description:
+          "tuples are not saved in dataDirectory: set tupleStorage, for example to a SQLiteTupleStorage of the "
+          + "product GrapevineStore. To keep a tuple only in memory, publish it with acknowledged: .taken")
+    }
   }
 
   /// Waits until the store has a write, if the caller wants that.
@@ -174,9 +205,6 @@ extension GossipNode {
     client.tupleObserver = observer
   }
 
-  func tuples(prefix: TupleKey) -> [Tuple] { client.driver.node.tuples(prefix: prefix.bytes) }
-  var tupleRecords: LoadedTuples { client.driver.backup(of: client.driver.node.storedTuples) }
-  var tupleCount: Int { client.driver.node.tupleCount }
   var tupleRemovals: TupleRemovals? { client.driver.node.removals }
 
   func watchTuples(_ scope: TupleScope, renewals: Bool) -> TupleWatch {

@@ -12,7 +12,8 @@ extension GossipNode {
 ///
 /// Every member stores the whole map, so reads are local and immediate. Writes spread by gossip. If several
 /// members write the same key, the highest version wins on every member, so all copies converge once writing
-/// stops (eventual consistency).
+/// stops (eventual consistency). While the node is joining, reads and conditional writes wait until it has the
+/// cluster's tuples.
 ///
 /// The map does not use consensus. Two members may read different values at the same time, and an
 /// acknowledged write is replaced if a write with a higher version arrives.
@@ -49,12 +50,12 @@ public struct Tuples: Sendable {
 
   /// Returns the tuple for a key from this node's copy of the map; nil if the key does not exist.
   public nonisolated(nonsending) func tuple(_ key: TupleKey) async -> Tuple? {
-    await node.withClient { $0.driver.tuple(at: key) }
+    await read { $0.tuple(at: key) }
   }
 
   /// Returns the tuple or tombstone for a key from this node's copy of the map; nil if neither exists.
   public nonisolated(nonsending) func stored(_ key: TupleKey) async -> StoredTuple? {
-    await node.storedTuple(at: key)
+    await read { driver in key.bytes.withUnsafeBytes { driver.node.storedTuple(at: $0) } }
   }
 
   /// Returns the value of a key from this node's copy of the map; nil if the key does not exist.
@@ -75,7 +76,9 @@ public struct Tuples: Sendable {
 
   /// Returns the tuples whose keys start with `prefix`, sorted by key. Without a prefix, it returns all
   /// tuples.
-  public func all(prefix: TupleKey = "") async -> [Tuple] { await node.tuples(prefix: prefix) }
+  public func all(prefix: TupleKey = "") async -> [Tuple] {
+    await read { $0.node.tuples(prefix: prefix.bytes) }
+  }
 
   /// The removals that this node still remembers; nil if there are none. They count towards the limits of the
   /// map.
@@ -85,18 +88,26 @@ public struct Tuples: Sendable {
   /// that a store persists.
   ///
   /// The node cannot do anything else while it copies the records.
-  public func records() async -> LoadedTuples { await node.tupleRecords }
+  public func records() async -> LoadedTuples { await read { $0.backup(of: $0.node.storedTuples) } }
 
   /// The number of tuples in this node's copy of the map.
   public var count: Int {
-    get async { await node.tupleCount }
+    get async { await read { $0.node.tupleCount } }
+  }
+
+  /// Reads the map on the node's thread, once it is complete.
+  private nonisolated(nonsending) func read<Value: Sendable>(_ body: @Sendable (NodeDriver) -> Value) async
+    -> Value
+  {
+    await node.waitForTuples()
+    return await node.withClient { body($0.driver) }
   }
 
   /// Returns the current tuples, followed by all later changes.
   ///
   /// The sequence first yields each current tuple as `present`, sorted by key. It then yields `upToDate`
   /// once, and then changes. If you apply the elements to a dictionary, the dictionary mirrors this node's
-  /// map from `upToDate` on.
+  /// map from `upToDate` on. The sequence yields nothing until the node has joined and is ready.
   ///
   /// A newer change replaces an unread change to the same key. A slow reader therefore skips intermediate
   /// values but always receives the latest, and needs memory only for keys with unread changes. If a tuple
@@ -115,7 +126,7 @@ public struct Tuples: Sendable {
   ///
   /// Each access returns a new sequence for one reader. It covers every write that starts after the access.
   public var changes: TupleChanges {
-    TupleChanges(subscription: node.client.tuples.subscribe(to: .everything, renewals: false, present: nil))
+    TupleChanges(subscription: node.client.tuples.subscribe(to: .everything, renewals: false, isWatch: false))
   }
 }
 

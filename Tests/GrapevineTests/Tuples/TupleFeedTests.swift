@@ -5,6 +5,14 @@ import Testing
 @testable import Grapevine
 
 extension TupleFeed {
+  fileprivate func subscribe(to scope: TupleScope, renewals: Bool, present: [Tuple]?) -> Subscription<
+    TupleQueue
+  > {
+    let subscription = subscribe(to: scope, renewals: renewals, isWatch: present != nil)
+    if let present { subscription.queue.begin(with: present) }
+    return subscription
+  }
+
   /// Sends a change to every reader that watches its key, as the node does.
   fileprivate func tell(_ change: TupleChange) {
     for queue in queues where change.tuple.key.withUnsafeBytes(queue.scope.contains) { queue.put(change)?() }
