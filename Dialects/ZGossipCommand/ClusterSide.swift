@@ -20,10 +20,30 @@ struct ClusterOptions: Sendable {
     guard !contacts.isEmpty || arguments.has("--cluster-bind") else { return nil }
     var core = Configuration()
     core.clusterName = arguments.text("--cluster")
-    node = .init(bind: arguments.text("--cluster-bind"), core: core)
+    core.isInsecure = arguments.isInsecure
+    node = .init(bind: arguments.has("--cluster-bind") ? arguments.text("--cluster-bind") : nil, core: core)
     if arguments.has("--cluster-keys") { keyFile = arguments.text("--cluster-keys") }
     try Self.check(table, "--cluster-bind", node.bind)
     for contact in contacts { try Self.check(table, "--join", contact) }
+    do {
+      if keyFile == nil { try node.checkKeyless(seeds: contacts) }
+    } catch {
+      throw table.failure(error.text(keyOption: "--cluster-keys"))
+    }
+    guard !node.isInsecure, !arguments.has("--curve-allow"),
+      let open = arguments.list("--bind").first(where: Self.isOnNetwork)
+    else { return }
+    throw table.failure(
+      "--bind \(open) is reachable from other machines, so anyone there could read and write the Grapevine "
+        + "cluster's tuples. Admit known clients with --curve-keys and --curve-allow. On a trusted network, add --insecure"
+    )
+  }
+
+  /// Whether other machines may reach an endpoint of ZeroMQ.
+  private static func isOnNetwork(_ endpoint: String) -> Bool {
+    guard endpoint.hasPrefix("tcp://"), let colon = endpoint.lastIndex(of: ":") else { return false }
+    let host: Substring = endpoint[..<colon].dropFirst("tcp://".count)
+    return host != "lo" && host != "localhost" && (try? Endpoint(host + ":1"))?.isLoopback != true
   }
 
   private static func check(
@@ -44,7 +64,8 @@ struct ClusterOptions: Sendable {
         + "between that cluster and zgossip. Repeatable"),
     Option(
       name: "--cluster-bind", placeholder: "HOST:PORT", value: .text(default: "0.0.0.0:0"),
-      help: "This node's UDP address in the Grapevine cluster. Without --join, bootstraps a new cluster"),
+      help: "This node's UDP address in the Grapevine cluster. Without --join, bootstraps a new cluster",
+      defaultText: "127.0.0.1:0, or 0.0.0.0:0 with --cluster-keys or --insecure"),
     Option(
       name: "--cluster", placeholder: "NAME", value: .text(default: ""),
       help: "The name of the Grapevine cluster, which must be the same on all members"),
@@ -52,6 +73,7 @@ struct ClusterOptions: Sendable {
       name: "--cluster-keys", placeholder: "FILE", value: .text(default: ""),
       help: "The key file of the Grapevine cluster, which is read at startup",
       defaultText: "no encryption"),
+    .insecure,
   ]
 }
 

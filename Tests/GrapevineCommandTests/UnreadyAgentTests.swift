@@ -24,7 +24,7 @@ struct UnreadyAgentTests {
     #expect(contact.wait { $0.contains { $0["payload"]?.text == "last words" } })
   }
 
-  @Test func `a joining agent refuses decisions, marks its reads, and lets commands wait`() throws {
+  @Test func `a joining agent refuses decisions and reads, and lets commands wait`() throws {
     let folder = try TemporaryDirectory()
     let (first, second, backup) = (folder.file("first"), folder.file("second"), folder.file("backup"))
     let contact = try WatchedAgent(control: first)
@@ -37,23 +37,27 @@ struct UnreadyAgentTests {
     _ = try newcomer.address()
     func start(_ line: [String]) throws -> RunningProgram { try RunningProgram(line + ["--agent", second]) }
     let (waiting, watch) = (
-      try start(["tuples", "get", "flag", "--wait-ready", "4m"]), try start(["tuples", "watch", "--json"])
+      try start(["tuples", "get", "flag", "--wait-ready", "4m"]),
+      try start(["tuples", "watch", "--json", "--stale"])
     )
     #expect(watch.nextLine()?.contains(#""ready":false"#) == true)
     let lines = [
       (1, ["tuples", "put", "flag", "off", "--if-absent"]), (1, ["tuples", "remove", "flag"]),
       (1, ["tuples", "backup", "--force", backup]),
       (1, ["tuples", "restore", backup]), (1, ["members", "--wait-ready", "0.1"]),
-      (3, ["tuples", "get", "flag"]), (0, ["tuples", "list"]),
-      (0, ["tuples", "count"]), (0, ["members"]),
+      (1, ["tuples", "get", "flag"]), (1, ["tuples", "list"]), (1, ["tuples", "count"]), (1, ["members"]),
     ]
     for (code, program) in try lines.map({ ($0, try start($1)) }) {
       let end = program.finish()
       #expect(end.code == code && end.error.contains("is not ready"), "\(end)")
     }
     #expect(try folder.read("backup") == saved)
+    #expect(try start(["tuples", "count", "--stale"]).finish() == ("0\n", "", 0))
+    let patient = try start(["tuples", "watch"])
+    #expect(patient.line(with: "waiting until the agent is ready", of: patient.error) != nil)
     contact.signal(SIGCONT)
     #expect(waiting.finish() == ("on", "", 0))
+    #expect(patient.nextLine() == "flag\ton")
     #expect(watch.nextLine()?.contains(#""value":"on""#) == true)
     #expect(watch.nextLine()?.contains(#""event":"ready""#) == true)
     withExtendedLifetime((contact, newcomer)) {}

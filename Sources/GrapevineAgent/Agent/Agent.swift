@@ -47,6 +47,10 @@ actor Agent {
   /// The state of a member for the service manager; nil before it has joined.
   private nonisolated let known = Mutex<String?>(nil)
   private nonisolated let parting = Mutex<Task<Farewell, Never>?>(nil)
+  /// Whether a graceful shutdown has begun. The node leaves only after commands and queued messages.
+  nonisolated var isStopping: Bool { parting.withLock { $0 != nil } }
+  /// The URL that opens the web page, with its generated token; nil without a page.
+  nonisolated let pageURL: Mutex<String?> = Mutex(nil)
   /// Whether the agent has a rate limit.
   nonisolated let isLimited: Mutex<Bool>
   nonisolated let reloads = ReloadCounts()
@@ -228,6 +232,7 @@ actor Agent {
 
   /// Returns why the agent exits, including a cause that only this machine or a contact knows.
   private func reason(of error: any Error) async -> String {
+    if let exposure = error as? NetworkExposure { return exposure.text(keyOption: "--keys") }
     guard case JoinError.noContactAnswered(let contacts) = error else {
       return InterfaceAddress.text(of: error)
     }
@@ -253,7 +258,8 @@ actor Agent {
 
   /// Returns the exit code for an error. A service is restarted unless it is `ExitCode.usage`.
   nonisolated func exitCode(of error: any Error) -> Int32 {
-    options.isFromFile && Self.isLasting(error) ? ExitCode.usage : ExitCode.failure
+    error is NetworkExposure || options.isFromFile && Self.isLasting(error)
+      ? ExitCode.usage : ExitCode.failure
   }
 
   /// Whether a restart would fail in the same way until somebody changes something, so that a service need

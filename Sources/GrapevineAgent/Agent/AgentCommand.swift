@@ -24,13 +24,14 @@ package enum AgentCommand {
           "Listen on this UDP address. Port 0 picks a free port. With a network interface, such as "
           + "eth0:7946, the agent follows changes of its address. unix:DIRECTORY[/NUMBER] uses Unix "
           + "sockets in a directory that agents on one machine share; NUMBER defaults to the lowest free "
-          + "one"),
+          + "one. An address that other machines can reach requires --keys",
+        defaultText: "127.0.0.1:0, or 0.0.0.0:0 with --keys or --insecure"),
       Option(
         name: "--join", placeholder: "ADDR", value: .list,
         help:
           "Join the cluster through this seed: HOST:PORT, a multiaddress, unix:DIRECTORY/NUMBER, "
           + "srv:NAME for DNS SRV records, or \"lan\" for multicast discovery of local members with the "
-          + "same --cluster. Repeatable",
+          + "same --cluster. Repeatable. A new cluster becomes ready once all its seeds have joined",
         defaultText: "start a new cluster, or rejoin the one saved in --data"),
       Option(
         name: "--join-timeout", placeholder: "TIME", value: .time(0.1...3_600, default: 15, isEndless: true),
@@ -41,10 +42,7 @@ package enum AgentCommand {
       ),
       Option(
         name: "--wait-for-contacts", value: .flag,
-        help:
-          "Wait for every --join seed to be a member before a new cluster becomes ready. All machines "
-          + "can then use the same options, and none bootstraps an empty cluster while the other seeds are "
-          + "unreachable"),
+        help: "Has no effect: a new cluster always waits for all --join seeds"),
       Option(
         name: "--serve-alone-after", placeholder: "TIME", value: .time(15...3_600, default: 15),
         help:
@@ -160,7 +158,8 @@ package enum AgentCommand {
         help:
           "Encrypt and authenticate traffic with the keys in FILE. Create it with 'grapevine keygen'. "
           + "'grapevine keys' rotates the keys of a running agent, and updates the file",
-        defaultText: "no encryption"),
+        defaultText: "no encryption, and only loopback or Unix sockets"),
+      .insecure,
       Option(
         name: "--plaintext", placeholder: "STEP",
         value: .choice(PlaintextPolicy.allCases.map(\.name), default: PlaintextPolicy.sealedOnly.name),
@@ -300,18 +299,18 @@ package enum AgentCommand {
       ),
       (
         ExitCode.usage,
-        "invalid command line or --config file, or an unusable file, directory, port or name in it: "
+        "invalid command line or --config file, a network address without a key, or an unusable file, directory, port or name in it: "
           + "restarting will not help"
       ),
       (ExitCode.interrupted, "interrupted by a second signal"),
     ],
     example: """
-      grapevine agent --join lan --cluster shop
-      grapevine agent --join lan --redis 127.0.0.1:6379
-      grapevine agent --join srv:_grapevine._udp.example.org --join-timeout forever
+      grapevine agent --keys keys --join lan --cluster shop
+      grapevine agent --keys keys --join lan --redis 127.0.0.1:6379
+      grapevine agent --keys keys --join srv:_grapevine._udp.example.org --join-timeout forever
       grapevine agent --bind unix:/run/user/1000/cluster --join unix:/run/user/1000/cluster/1
       grapevine agent --dialect gossip-python --bind 127.0.0.1:7070 --join 127.0.0.1:8080
-      grapevine agent --bind 0.0.0.0:7946 --name web-1 --tag role=web --data /var/lib/grapevine
+      grapevine agent --keys keys --bind 0.0.0.0:7946 --name web-1 --data /var/lib/grapevine
       """,
     firstExample: """
       # Start two agents in two terminals, then type a line into either.
@@ -369,7 +368,7 @@ package enum AgentCommand {
       name: "--on", placeholder: "EVENT=COMMAND", value: .list,
       help: "Run a shell command for each event, as described below. Repeatable", defaultText: "none"),
     Option(
-      name: "--on-missed", placeholder: "WHAT", value: .choice(["skip", "run"], default: "skip"),
+      name: "--on-missed", placeholder: "WHAT", value: .choice(["run", "skip"], default: "run"),
       help:
         "Whether --on message commands run for messages that an agent with --data missed while "
         + "restarting: run or skip. skip logs their number"),

@@ -24,7 +24,8 @@ extension AgentCommand {
         "--compress", "--loss",
       ]),
     OptionGroup(
-      "Security", ["--identity", "--plaintext", "--http-token", "--metrics-only", "--admit-group"]),
+      "Security",
+      ["--insecure", "--identity", "--plaintext", "--http-token", "--metrics-only", "--admit-group"]),
     OptionGroup(
       "Messages and memory",
       [

@@ -103,8 +103,7 @@ struct AgentOptions: Sendable {
     if arguments.has("--log-level") { logLevel = LogLevel(name: arguments.text("--log-level")) }
     // The highest valid limit. After a restart, the topics of earlier listeners must leave room for new listeners.
     core.order.topics = 65_536
-    node = .init(
-      bind: InterfaceAddress.supported(InterfaceAddress.replaced(in: arguments.text("--bind"))), core: core)
+    node = Self.configuration(core, arguments)
     interface = InterfaceAddress.interface(in: arguments.text("--bind"))
     node.injectedLoss = arguments.real("--loss")
     // A demo sets this for its own agents, which then accept requests to simulate a partition.
@@ -138,8 +137,30 @@ struct AgentOptions: Sendable {
     }
     try checkControl()
     try admitGroup(arguments)
-    for contact in contacts { try Self.check("--join", contact) }
+    try checkAddresses(arguments)
     for option in AgentCommand.table.options { given[option.name] = arguments.list(option.name) }
+  }
+
+  private static func configuration(_ core: Configuration, _ arguments: Arguments) -> GossipNode.Configuration
+  {
+    var node = GossipNode.Configuration(core: core)
+    // The agent has its own log, and tells each client whether it is ready.
+    (node.logger, node.waitsUntilReady, node.isInsecure) = (nil, false, arguments.isInsecure)
+    if arguments.has("--bind") || arguments.has("--keys") {
+      node.bind = InterfaceAddress.supported(InterfaceAddress.replaced(in: arguments.text("--bind")))
+    }
+    return node
+  }
+
+  /// Refuses invalid seeds, and network addresses without a key. A starting agent checks host names when it resolves them.
+  private func checkAddresses(_ arguments: Arguments) throws(UsageError) {
+    for contact in contacts { try Self.check("--join", contact) }
+    guard keyFile == nil else { return }
+    do {
+      try node.checkKeyless(seeds: contacts, resolvesNames: arguments.has("--check"))
+    } catch {
+      throw AgentCommand.table.failure(error.text(keyOption: "--keys"))
+    }
   }
 
   private func checkControl() throws(UsageError) {
@@ -191,7 +212,6 @@ struct AgentOptions: Sendable {
     let other: String = arguments.text("--other-cluster")
     if arguments.has("--other-cluster") { core.otherClusterName = other == "-" ? "" : other }
     core.joinTimeout = arguments.time("--join-timeout") ?? .seconds(Int64.max)
-    core.waitsForContacts = arguments.has("--wait-for-contacts")
     if arguments.has("--serve-alone-after") {
       core.servesAloneAfter = .seconds(arguments.seconds("--serve-alone-after"))
     }

@@ -23,7 +23,8 @@ package enum BridgeCommand {
         help: "A seed of the Grapevine cluster: HOST:PORT or a multiaddress. Repeatable"),
       Option(
         name: "--bind", placeholder: "HOST:PORT", value: .text(default: "0.0.0.0:0"),
-        help: "The UDP address to bind in the Grapevine cluster. Without --join, bootstraps a new cluster"),
+        help: "The UDP address to bind in the Grapevine cluster. Without --join, bootstraps a new cluster",
+        defaultText: "127.0.0.1:0, or 0.0.0.0:0 with --keys or --insecure"),
       Option(
         name: "--cluster", placeholder: "NAME", value: .text(default: ""),
         help: "The name of the Grapevine cluster", defaultText: "none"),
@@ -31,6 +32,7 @@ package enum BridgeCommand {
         name: "--keys", placeholder: "FILE", value: .text(default: ""),
         help: "The key file of the Grapevine cluster, which is read at startup",
         defaultText: "no encryption"),
+      .insecure,
       Option(
         name: "--settle", placeholder: "TIME", value: .time(0...3_600, default: 3),
         help: "Forward nothing for this long after startup, because clusters replay earlier messages to a "
@@ -145,10 +147,12 @@ struct BridgeOptions: Sendable {
       var core = Configuration()
       core.joinTimeout = joinTimeout ?? .seconds(Int64.max)
       core.clusterName = arguments.text("--cluster")
-      native = .init(bind: arguments.text("--bind"), core: core)
+      core.isInsecure = arguments.isInsecure
+      native = .init(bind: arguments.has("--bind") ? arguments.text("--bind") : nil, core: core)
       if arguments.has("--keys") { keyFile = arguments.text("--keys") }
       try Self.check("--bind", arguments.text("--bind"))
       for contact in contacts { try Self.check("--join", contact) }
+      if !arguments.isInsecure { try checkExposure() }
     }
     guard native != nil || !arguments.has("--keys") else {
       throw BridgeCommand.table.failure(
@@ -157,6 +161,22 @@ struct BridgeOptions: Sendable {
     guard dialects.count + (native == nil ? 0 : 1) >= 2 else {
       let names = AgentDialect.all.map { "--\($0.name)" }.joined(separator: ", ")
       throw BridgeCommand.table.failure("a bridge has two sides; specify two of \(names) and --join")
+    }
+  }
+
+  /// Refuses addresses at which other machines could read and send the Grapevine cluster's messages without a key.
+  private func checkExposure() throws(UsageError) {
+    do {
+      if keyFile == nil { try native?.checkKeyless(seeds: contacts) }
+    } catch {
+      throw BridgeCommand.table.failure(error.text(keyOption: "--keys"))
+    }
+    for (dialect, options) in dialects
+    where (try? NetworkExposure.check(options.bind, as: .bind, resolvesNames: true)) == nil {
+      throw BridgeCommand.table.failure(
+        "--\(dialect.name)-bind \(options.bind) is reachable from other machines, and \(dialect.name) has no keys, "
+          + "so anyone there could read and send the Grapevine cluster's messages. On a trusted network, add --insecure"
+      )
     }
   }
 

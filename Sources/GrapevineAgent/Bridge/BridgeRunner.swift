@@ -44,7 +44,7 @@ actor BridgeRunner {
         try await node.join(options.contacts)
         add(port)
       } catch {
-        return await fail("grapevine", "\(error)")
+        return await fail("grapevine", (error as? NetworkExposure)?.text(keyOption: "--keys") ?? "\(error)")
       }
     }
     guard !isEnding else { return }

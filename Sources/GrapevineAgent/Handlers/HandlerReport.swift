@@ -55,7 +55,7 @@ struct HandlerReport: Sendable {
       "on \(handler): \(counted(count, "event")) \(count == 1 ? "was" : "were") not handled: \(reason.rawValue)"
     case .skipped(let count):
       "on \(handler): the command was skipped for \(counted(count, "message")) sent while the agent "
-        + "was restarting. With --on-missed run, it runs for such messages"
+        + "was restarting, because of --on-missed skip"
     case .kept(let count): "on \(handler): \(counted(count, "event")) will be handled after the next start"
     case .unlogged(let count):
       "on \(handler): the log omits \(counted(count, "run")) of the command, because the log's reader was too slow"

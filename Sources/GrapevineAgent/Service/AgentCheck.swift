@@ -41,7 +41,6 @@ struct AgentCheck {
     add(
       "join", options.contacts.joined(separator: ", "),
       orElse: "none: the agent bootstraps a new cluster, or rejoins its saved one")
-    if options.node.core.waitsForContacts { add("ready", "only when the seeds have responded") }
     if let wait = options.node.core.servesAloneAfter {
       add(
         "alone",
@@ -126,7 +125,10 @@ struct AgentCheck {
     guard let text = options.node.advertise else { return }
     let isLocal = (try? Endpoint.resolve(options.node.bind))?.first?.isLoopback == true
     do {
-      _ = try DrivenNode(bind: isLocal ? "127.0.0.1:0" : "0.0.0.0:0", advertise: text)
+      var core = Configuration()
+      // This node never joins, and the options have already been checked for a missing key.
+      core.isInsecure = true
+      _ = try DrivenNode(bind: isLocal ? "127.0.0.1:0" : "0.0.0.0:0", advertise: text, configuration: core)
       add("advertise", text)
     } catch let error as AddressError {
       guard case .unresolved(_, let host, _) = error else { return faults.append("--advertise: \(error)") }
@@ -173,7 +175,9 @@ struct AgentCheck {
 
   private mutating func seal() {
     if options.keyFile == nil {
-      add("keys", "none: anyone who can reach the address can join and read the traffic")
+      let who: String =
+        options.node.isInsecure ? "anyone who can reach the address" : "any user of this machine"
+      add("keys", "none: \(who) can join and read the traffic")
     }
     add("keys", .keys, setup.keys?.sealing.map { "\($0) encrypts traffic" } ?? "")
     add("identity", .identity, "signs the agent's announcements")

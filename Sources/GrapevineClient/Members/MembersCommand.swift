@@ -11,7 +11,7 @@ package enum MembersCommand {
     name: "members",
     summary: "Lists the members of the cluster, as seen by the local agent.",
     options: [
-      .agent, Readiness.option,
+      .agent, Readiness.option, Readiness.staleOption,
       Option(
         name: "--name", placeholder: "PATTERN", value: .text(default: ""),
         help:
@@ -55,7 +55,7 @@ package enum MembersCommand {
       (ExitCode.success, "the list was printed; with --watch, SIGINT or SIGTERM was received"),
       (
         ExitCode.failure,
-        "no agent or several agents are running, the agent did not respond, or it disconnected during "
+        "no agent or several agents are running, the agent did not respond or is not ready, or it disconnected during "
           + "--watch"
       ),
       (ExitCode.nothing, "no member matches (not an error with --watch)"),
@@ -74,7 +74,9 @@ package enum MembersCommand {
     let filter = try filter(arguments)
     let (isJSON, isWatching) = (arguments.has("--json"), arguments.has("--watch"))
     let (agent, showsTimes) = (arguments.text("--agent"), arguments.has("--round-trips"))
-    do throws(ControlFailure) { try Readiness(arguments).wait(for: agent) } catch {
+    do throws(ControlFailure) {
+      try Readiness(arguments).wait(for: agent, to: isWatching ? .watch : .read)
+    } catch {
       Standard.error("grapevine members: \(error)\n")
       return ExitCode.failure
     }

@@ -83,7 +83,7 @@ package enum TuplesCommand {
     (Code.done, "done"),
     (
       Code.failed,
-      "no agent responds, the agent rejected the request, or it could not write to disk; see standard error"
+      "no agent responds, the agent is not ready or rejected the request, or it could not write to disk; see standard error"
     ),
     (Code.noSuchTuple, "there is no such tuple (get, remove)"),
     (Code.conditionNotMet, "the condition was not met (--if-absent, --if-version); nothing was written"),
@@ -115,7 +115,7 @@ package enum TuplesCommand {
   static func ask(_ call: TuplesCall, _ given: TuplesOutput) throws(ControlFailure) -> Int32 {
     var output: TuplesOutput = given
     let request = try call.request()
-    try call.readiness.wait(for: call.agent)
+    try call.readiness.wait(for: call.agent, to: call.verb.use)
     let path = try MembersCommand.path(of: call.agent)
     let connection = try ControlConnection(
       path: path, request: request.line, value: request.value, lineLimit: lineLimit)

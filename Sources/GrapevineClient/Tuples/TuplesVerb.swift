@@ -22,6 +22,14 @@ package enum TuplesVerb: String, CaseIterable, Sendable {
     }
   }
 
+  var use: Readiness.Use {
+    switch self {
+    case .get, .list, .count: .read
+    case .watch: .watch
+    case .put, .hold, .remove, .backup, .restore: .write
+    }
+  }
+
   package var table: CommandLineTable {
     switch self {
     case .get: Self.getTable
@@ -75,7 +83,7 @@ package enum TuplesVerb: String, CaseIterable, Sendable {
     summary:
       "Prints the value of a key from the local agent's copy, as raw bytes.",
     options: [
-      .agent, Readiness.option, hex,
+      .agent, Readiness.option, Readiness.staleOption, hex,
       Option(
         name: "--json", value: .flag,
         help:
@@ -185,7 +193,8 @@ package enum TuplesVerb: String, CaseIterable, Sendable {
   private static let listTable = CommandLineTable(
     name: "tuples list", summary: "Lists the tuples in the local agent's copy, sorted by key.",
     options: [
-      .agent, Readiness.option, hex, Option(name: "--keys", value: .flag, help: "Show keys without values"),
+      .agent, Readiness.option, Readiness.staleOption, hex,
+      Option(name: "--keys", value: .flag, help: "Show keys without values"),
       .agentJSON,
     ],
     operands: [prefix],
@@ -208,7 +217,7 @@ package enum TuplesVerb: String, CaseIterable, Sendable {
     name: "tuples watch",
     summary: "Lists the current tuples and a separator line, then prints changes until Ctrl-C.",
     options: [
-      .agent, Readiness.option, hex,
+      .agent, Readiness.option, Readiness.staleOption, hex,
       Option(
         name: "--key", placeholder: "KEY", value: .text(default: ""), help: "Watch only this key",
         defaultText: "all keys that begin with PREFIX", takesBytes: true),
@@ -238,7 +247,7 @@ package enum TuplesVerb: String, CaseIterable, Sendable {
   private static let countTable = CommandLineTable(
     name: "tuples count", summary: "Prints the number of tuples in the local agent's copy.",
     options: [
-      .agent, Readiness.option,
+      .agent, Readiness.option, Readiness.staleOption,
       Option(
         name: "--json", value: .flag, help: "Print one JSON object, with the counters of the agent's store"),
     ],

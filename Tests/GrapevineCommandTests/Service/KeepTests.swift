@@ -83,13 +83,15 @@ struct KeepTests {
   }
 
   @Test(arguments: [false, true])
-  func `commands run for missed messages on request, and never for history`(isRequested: Bool) throws {
+  func `commands run for missed messages unless that is turned off, and never for history`(isRequested: Bool)
+    throws
+  {
     let founder = try WatchedAgent(control: directory.file("a"))
     try #require(founder.connects())
     _ = try run("send", "history", at: "a")
     let command = "message=echo \"$(cat)\" >> \(directory.file("ran"))"
     let options =
-      ["--data", directory.file("data"), "--on", command] + (isRequested ? ["--on-missed", "run"] : [])
+      ["--data", directory.file("data"), "--on", command] + (isRequested ? [] : ["--on-missed", "skip"])
     func start(until payload: String) throws -> WatchedAgent {
       let agent = try WatchedAgent(options, join: try founder.address())
       try #require(agent.wait { $0.contains { $0["payload"]?.text == payload } })
