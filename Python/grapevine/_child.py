@@ -52,11 +52,14 @@ def _spawn(command: list[str], environment: dict[str, str], actions: list[tuple[
 
 
 class Child:
-    def __init__(self, command: list[str], directory: str, source: Path | None) -> None:
+    def __init__(self, command: list[str], directory: str, source: Path | None, is_insecure: bool) -> None:
         """Starts an agent that reads `source`. Without that, it starts a command whose output is wanted."""
         for child in _unreaped.copy():
             child.has_ended()
         options: str = " ".join([*command, _options.config_text(command, directory)])
+        # Unlike an option, the variable lets a deploy add `insecure` while other processes share the agent.
+        environment: dict[str, str] = _environment.for_agent(options) | (
+            {"GRAPEVINE_INSECURE": "1"} if is_insecure else {})
         if not os.path.samefile(directory, "."):
             command = ["/bin/sh", "-c", 'cd "$0" && exec "$@"', directory, *command]
         reader, writer = os.pipe()
@@ -66,7 +69,7 @@ class Child:
         self._complaint: str = ""
         self._code: int | None = None
         try:
-            self.pid: int = _spawn(command, _environment.for_agent(options), [
+            self.pid: int = _spawn(command, environment, [
                 (os.POSIX_SPAWN_DUP2, writer, 2),
                 (os.POSIX_SPAWN_OPEN, 0, source or os.devnull, os.O_RDONLY, 0),
                 (os.POSIX_SPAWN_OPEN, 1, os.devnull, os.O_WRONLY, 0) if source
@@ -117,9 +120,11 @@ class Child:
         self._log.close()
 
 
-async def run(command: list[str], directory: str, runner: Runner, deadline: float = math.inf) -> str:
+async def run(
+    command: list[str], directory: str, runner: Runner, deadline: float = math.inf, is_insecure: bool = False
+) -> str:
     """Returns the output and errors of a short command. A server that reaps children hides the exit code."""
-    with contextlib.closing(Child(command, directory, None)) as child:
+    with contextlib.closing(Child(command, directory, None, is_insecure)) as child:
         try:
             deadline = min(deadline, deadline_after(_RUN_TIMEOUT))
             if not await wait_until(child.has_ended, runner, deadline, 0.003):

@@ -53,9 +53,9 @@ class AgentProcess:
         control: str | None = os.path.abspath(str(options["control"])) if options.get("control") else None
         self.path: str = control or str(self._seat.socket)
         self._options = _options.parse({"log_level": "warning", **options, "control": control})
+        self._is_insecure: bool = self._options.pop("insecure", []) == ["--insecure"]
         self._program: str = os.path.abspath(found if "/" in found else shutil.which(found) or found)
         self._has_any_port: bool = "config" not in options and str(options.get("bind", ":0")).endswith(":0")
-        self._takes_contacts: bool = not options.get("wait_for_contacts")
         # The options with which the next start returns to the cluster.
         self._return: list[str] = []
         self._directory: str = directory
@@ -94,7 +94,7 @@ class AgentProcess:
     def remember(self, info: Answer) -> None:
         """Notes the agent's port and neighbours. Without them, a restarted founder stays alone."""
         contacts: list[str] = [f"--join={line['address']}" for line in info if "neighbour" in line]
-        self._return = [f"--bind={info[-1]['bound']}"] * self._has_any_port + contacts * self._takes_contacts
+        self._return = [f"--bind={info[-1]['bound']}"] * self._has_any_port + contacts
         self._seat.touch()
         self._forward_log()
         if child := self._child:
@@ -265,7 +265,7 @@ class AgentProcess:
         command, self._return = [*command, f"--control={self.path}", *self._return], []
         if self._child:
             self._child.close()
-        self._child = Child(command, directory, self._seat.input)
+        self._child = Child(command, directory, self._seat.input, self._is_insecure)
         self._seat.write({**record, "pid": self._child.pid, "namespace": namespace("pid")})
 
     def _leave(self, ends_forks: bool) -> bool:

@@ -39,13 +39,14 @@ class _Relay(AgentProcess):
 
 @contextlib.asynccontextmanager
 async def relay(
-    program: str, options: Options, directory: str, agent: Line, runner: Runner
+    program: str, options: Options, directory: str, agent: Line, runner: Runner, is_insecure: bool
 ) -> AsyncIterator[tuple[str, Line]]:
     """Runs a relay for the agent with this `info`. Yields its socket and `info` once it has all tuples."""
     given: dict[str, str] = _options.effective(options, directory)
     keywords: dict[str, object] = {name: given[name] for name in _OF_CLUSTER if name in given}
     keywords.update(
-        bind=agent["bound"].rpartition(":")[0] + ":0", join=local_address(agent), log_level="error")
+        bind=agent["bound"].rpartition(":")[0] + ":0", join=local_address(agent), log_level="error",
+        insecure=is_insecure)
     with tempfile.TemporaryDirectory() as folder:
         if "identity" in given:
             keywords["identity"] = identity = os.path.join(folder, "identity")

@@ -125,7 +125,8 @@ class SharedAgent(AgentProcess):
         """Raises the first problem that `agent --check` finds."""
         words: list[str] = [word for each in command_line(options, False).values() for word in each]
         command: list[str] = [program, "agent", "--check", *words]
-        for line in (await run(command, self._agents_directory(), self._runner, deadline)).splitlines():
+        output: str = await run(command, self._agents_directory(), self._runner, deadline, self._is_insecure)
+        for line in output.splitlines():
             if line.startswith("grapevine agent: "):
                 raise Error(line)
 
@@ -284,7 +285,7 @@ class SharedAgent(AgentProcess):
             contacts: list[str] = self._return
             if "data" not in info[-1] or not info[-1]["neighbours"]:
                 helper_path, helper = await stack.enter_async_context(
-                    relay(program, options, directory, info[-1], self._runner))
+                    relay(program, options, directory, info[-1], self._runner, self._is_insecure))
                 contacts = [f"--join={local_address(helper)}", *contacts]
             await self._repeat(claim.delay_restarts, self._runner, deadline_after(_TIMEOUT))
             with contextlib.suppress(OSError):
