@@ -54,7 +54,7 @@ spec:
           # This makes it a sidecar: see "Sidecar Containers" in the documentation of Kubernetes.
           restartPolicy: Always
           # Docs/kubernetes.md shows how to build it, and to name your registry here.
-          image: registry.example.org/grapevine:0.9.0
+          image: registry.example.org/grapevine:0.10.0
           command: [/usr/bin/grapevine, agent]
           args:
             - --bind=[::]:7946

@@ -34,7 +34,7 @@ spec:
       containers:
         - name: agent
           # Docs/kubernetes.md shows how to build it, and to name your registry here.
-          image: registry.example.org/grapevine:0.9.0
+          image: registry.example.org/grapevine:0.10.0
           command: [/usr/bin/grapevine, agent]
           args:
             - --bind=[::]:7946

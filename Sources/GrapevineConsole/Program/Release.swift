@@ -4,5 +4,5 @@
 ///
 /// The newest section of CHANGELOG.md has the same one. `make release` tags a commit with it.
 package enum Release {
-  package static let version = "0.9.0"
+  package static let version = "0.10.0"
 }
