@@ -58,13 +58,14 @@ distributed actor ReleasedOutbox: AlarmEntity {
 
 @Suite("Released alarms and tables open completely", .timeLimit(.minutes(5)))
 struct ReleasedAlarmsTests {
-  private static let commits: [String] = ["5f673166", "d53d2a3e", "bedf0b7a"]
+  private static let commits: [String] = ["5f673166", "d53d2a3e", "bedf0b7a", "733b0f04"]
 
   /// The claim of the deleted key in each store.
   private static let deletedClaims: [String: Int64] = [
     "5f673166/alarms.sqlite": 3_381_805_735_540_794_452, "5f673166/alarms.sql": 3_532_196_869_654_568_654,
     "d53d2a3e/alarms.sqlite": 1_787_135_663_176_723_940, "d53d2a3e/alarms.sql": 827_382_466_693_867_895,
     "bedf0b7a/alarms.sqlite": 3_214_154_057_506_002_604, "bedf0b7a/alarms.sql": 586_061_882_047_057_066,
+    "733b0f04/alarms.sqlite": 2_675_899_026_349_959_174, "733b0f04/alarms.sql": 424_771_994_251_511_355,
   ]
 
   private func read(_ name: String) throws -> Data {

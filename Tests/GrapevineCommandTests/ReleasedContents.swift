@@ -251,6 +251,33 @@ extension ReleasedFilesTests {
       gone: [GoneMember(id: 0xc65e_a760_d374_70b9, since: 0x019a_d68b_0cca)],
       keys: ["ecc1ec37", "d3225600"],
       identity: "466c73218e2202aa391476e9a748216979af4fe970cf47f04b0870e92cd520d6"),
+    Release(
+      commit: "733b0f04", upgradedFrom: nil,
+      versions: [
+        "binary": "1764954266513.0@01a06cdca5cbb484",
+        "empty": "1764954266340.0@01a06cdca5cbb484",
+        "ephemeral": "1764954266544.0@6b5af06efc56fd7f",
+        "expiring": "1764954266449.0@01a06cdca5cbb484",
+        "first": "1764954328668.0@d36857e8da03b8ac",
+        "long": "1764954266476.0@01a06cdca5cbb484",
+        "removed": "1764954326801.0@01a06cdca5cbb484",
+        "replaced": "1764954266419.0@01a06cdca5cbb484",
+        "schlüssel": "1764954266570.0@6b5af06efc56fd7f",
+        "second": "1764954328712.0@d36857e8da03b8ac",
+        "text": "1764954266315.0@01a06cdca5cbb484",
+        "third": "1764954328739.0@d36857e8da03b8ac",
+      ],
+      stoppedHistory: .proven(at: 115_668_046_848_917_504, since: 115_668_042_758_684_672, doubt: .max),
+      killedHistory: .proven(at: 115_668_046_880_047_104, since: 115_668_042_758_684_672, doubt: .max),
+      greenfinch: MemberID(0x6b5a_f06e_fc56_fd7f), unnamed: MemberID(0x8869_ebd2_24a2_db3f),
+      jackdaw: MemberID(0x6a9d_caf2_20e5_1112), incarnations: [(3, 1), (2, 1)],
+      messages: [
+        "stopped": taken((0x6b5a_f06e_fc56_fd7f, 3), (0x8869_ebd2_24a2_db3f, 1)),
+        "killed": taken((0x8869_ebd2_24a2_db3f, 1), (0x6b5a_f06e_fc56_fd7f, 6)),
+      ],
+      gone: [GoneMember(id: 0xc65e_a760_d374_70b9, since: 0x019a_ef79_cbe1)],
+      keys: ["f1430b02", "e272235a"],
+      identity: "a60f70e04ea89e062fec9a7df4e8503ccc965f8928343eac05958e715f6a1a07"),
   ]
 
   /// All messages of each run up to a number.

@@ -229,6 +229,18 @@ struct ReleasedFilesTests {
       "1 message jobs Specht 127.77.0.18:7946 6227e78f393fb9b4 1799096100445 history 6a 6f 62 20 35",
       "1 message jobs Specht 127.77.0.18:7946 6227e78f393fb9b4 1799096100479 history 6a 6f 62 20 36",
     ],
+    "733b0f04/queued": [
+      "1 message jobs Zeisig 127.77.0.7:7946 1e90de0af38b5b69 1799514395923 6a 6f 62 20 34",
+      "1 message jobs Zeisig 127.77.0.7:7946 1e90de0af38b5b69 1799514395951 00 ff 0a 80",
+    ],
+    "733b0f04/killed": [
+      "1 message jobs Grünfink 127.77.0.2:7946 6b5af06efc56fd7f 1764954328890 6a 6f 62 20 31",
+      "1 message jobs Grünfink 127.77.0.2:7946 6b5af06efc56fd7f 1764954328934 6a 6f 62 20 32",
+    ],
+    "733b0f04/history": [
+      "1 message jobs Specht 127.77.0.18:7946 22e89062c0a5389d 1799514397805 history 6a 6f 62 20 35",
+      "1 message jobs Specht 127.77.0.18:7946 22e89062c0a5389d 1799514397839 history 6a 6f 62 20 36",
+    ],
   ]
 
   @Test(

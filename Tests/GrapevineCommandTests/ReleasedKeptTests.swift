@@ -16,7 +16,7 @@ struct ReleasedKeptTests {
 
   private func file(_ name: String) -> String { copy.file("5f673166/" + name) }
 
-  @Test(arguments: ["5f673166", "d53d2a3e", "bedf0b7a"])
+  @Test(arguments: ["5f673166", "d53d2a3e", "bedf0b7a", "733b0f04"])
   func `a newcomer gets the saved messages of every kind`(commit: String) throws {
     let saved: String = copy.file(commit + "/saved")
     try copy.redate(commit + "/saved")
