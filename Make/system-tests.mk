@@ -3,9 +3,9 @@
 DOOR_ARGUMENTS ?=
 
 # With BUILT=1, `deb` has run before.
-recipes: $(if $(BUILT),,deb) image $(lastword $(RELEASED_AGENTS))  ## Test: Run the manual's recipes from its own text (Debian, as root; ONLY=pattern SYSTEMD=1)
+recipes: $(if $(BUILT),,deb) image released-agent  ## Test: Run the manual's recipes from its own text (Debian, as root; ONLY=pattern SYSTEMD=1)
 	@Scripts/need adduser curl iproute2 python3 python3-yaml redis-tools $(if $(SYSTEMD),systemd-container)
-	PYTHONPATH=Tests /usr/bin/python3 -B Tests/Recipes/run.py out $(lastword $(RELEASED_AGENTS)) '$(ONLY)'
+	PYTHONPATH=Tests /usr/bin/python3 -B Tests/Recipes/run.py out $(RELEASED_AGENT) '$(ONLY)'
 
 # Debian lacks Kubernetes, CoreDNS, Compose 2 and a recent runc, and its Prometheus cannot discover pods.
 # Its other packages would start servers, so they are only unpacked.

@@ -25,12 +25,12 @@ jobs:
     steps:
       - uses: actions/checkout@v7
         with:
-          # The checks of releases build earlier commits.
+          # The upgrade and API checks build the previous release.
           fetch-depth: 0
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      # The agent of the newest release: see Scripts/released-agent.
+      # The agent of the previous release: see Scripts/released-agent.
       - id: agent
-        run: echo "key=$({ sed -n '/^RELEASED :=/,/^RELEASED_AGENTS/p' Make/releases.mk; swiftc -version 2>&1; } | cksum | cut -d ' ' -f 1)" >>"$GITHUB_OUTPUT"
+        run: echo "key=$({ grep '^RELEASED :=' Make/releases.mk; swiftc -version 2>&1; } | cksum | cut -d ' ' -f 1)" >>"$GITHUB_OUTPUT"
       - uses: actions/cache@v5
         with:
           path: ~/.cache/grapevine

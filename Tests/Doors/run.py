@@ -54,7 +54,7 @@ def main():
     parser.add_argument("--jobs", type=int, default=3 * os.cpu_count(), help="the sequences that run at once")
     parser.add_argument("--only", choices=sequences.FIXED, action="append", help="a fixed sequence")
     parser.add_argument("--reader", type=os.path.abspath, help="Reader.swift, if it is built already")
-    # The agent of `make released-newest` is not optimized. It catches up so slowly that its back pressure
+    # The released agent of `.ci/run` is not optimized. It catches up so slowly that its back pressure
     # delays messages between the other servers beyond the oracle's limit.
     parser.add_argument(
         "--released", type=os.path.abspath,

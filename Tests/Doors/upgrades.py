@@ -1,10 +1,10 @@
-"""Sequences among agents of a release and of this version. They run on loopback, and need no root.
+"""Sequences among agents of the previous release and of this version.
 
-They use only what every release has: the agent's output as its reader, and the commands of its own program.
+As root, each member of a rolling upgrade has a network namespace and a network address. Otherwise all run on
+loopback, where an agent needs neither a key nor `--insecure`.
 """
 
 import argparse
-import math
 import os
 import signal
 import subprocess
@@ -14,34 +14,36 @@ from collections.abc import Callable, Sequence
 from concurrent.futures import ProcessPoolExecutor
 from functools import partial
 
-from Bed import Bed, Failure, holds, now, run, until
+from Bed import Bed, Failure, Host, Switch, holds, now, run, until
 from oracle import Oracle, Reader, Run
 from verdict import passes
 
 # The seconds that anything may take.
 LIMIT = 30
-# The seconds until tombstones are released (Docs/faults.md).
-RELEASE = 250
+SECURITIES = "keyless", "sealed", "signed"
+
+
+def has_namespaces() -> bool:
+    probe = subprocess.run("unshare --net ip link add type veth", shell=True, capture_output=True)
+    return probe.returncode == 0
 
 
 class Member:
-    """An agent with a data directory, whose program may change between its runs."""
+    """An agent with a data directory, whose program may change between its runs. Its output is its reader."""
 
-    def __init__(self, bed: Bed, oracle: Oracle, name: str, *options: str) -> None:
+    def __init__(self, bed: Bed, oracle: Oracle, name: str, *options: str, host: Host | None = None) -> None:
         self.oracle, self.name = oracle, name
-        self.agent = bed.agent(name, "--data", bed.folder / name / "data", *options)
-        # For the oracle, a direct message has its receiver as its topic.
-        self.topics = {"delivery": "", "direct": name}
+        self.agent = bed.agent(name, "--data", bed.folder / name / "data", *options, host=host)
+        # For the oracle, a direct message has its receiver as its topic. The readers last through restarts.
+        topics = {"delivery": "", "direct": name}
+        self.readers = {kind: Reader(oracle, name, kind, topic) for kind, topic in topics.items()}
+        for reader in self.readers.values():
+            reader.exempt(lambda message: message.run.server == name)
         # Its output is read only for a verdict, so it shows no delays.
         oracle.set_health(name, False)
 
     def start(self, program: str, contacts: Sequence["Member"] = ()) -> None:
         self.agent.program, self.run = program, Run(self.name)
-        # Each run has new readers, since early releases neither resume nor mark history.
-        self.readers = {kind: Reader(self.oracle, self.name, kind, to) for kind, to in self.topics.items()}
-        for reader in self.readers.values():
-            reader.born = -math.inf
-            reader.exempt(lambda message: message.run.server == self.name)
         self.agent.start(join=[contact.agent for contact in contacts], waits=False)
 
     def has_ended(self) -> bool:
@@ -52,8 +54,8 @@ class Member:
             raise Failure(f"{self.name} did not join its cluster: {self.agent.output()[-300:]}")
         return '"state":"connected"' in self.agent.output()
 
-    def await_connection(self, seconds: float = LIMIT) -> None:
-        until(self.is_connected, f"{self.name} joins", seconds)
+    def await_connection(self) -> None:
+        until(self.is_connected, f"{self.name} joins", LIMIT)
         self.agent.address = self.agent.await_event("listening")["address"]
         for reader in self.readers.values():
             reader.place()
@@ -62,8 +64,8 @@ class Member:
         command = [self.agent.program, *words, "--agent", self.agent.control]
         return subprocess.run(command, input="", capture_output=True, text=True, timeout=3 * LIMIT)
 
-    def insist(self, *words: str, seconds: float = LIMIT) -> None:
-        until(lambda: self.attempt(*words).returncode == 0, f"{' '.join(words)} at {self.name}", seconds, 0.1)
+    def insist(self, *words: str) -> None:
+        until(lambda: self.attempt(*words).returncode == 0, f"{' '.join(words)} at {self.name}", LIMIT, 0.1)
 
     def tuples(self) -> dict[str, str]:
         lines = self.attempt("tuples", "list").stdout.splitlines()
@@ -74,12 +76,13 @@ class Member:
 class Rollout:
     """Replaces five agents one by one, while all send messages and write tuples.
 
-    A message is due once at every member that runs when it is sent. A new agent takes over name, port and
-    data directory, and finds the cluster by these alone. If the release has roles, all offer one."""
+    A broadcast is due exactly once at every member, even if it is sent while that member restarts. A new
+    agent takes over name, port and data directory, and finds the cluster by these alone. All members offer
+    a role."""
 
     def __init__(self, security: str, old: str, bed: Bed, oracle: Oracle) -> None:
         self.security, self.old, self.bed, self.oracle = security, old, bed, oracle
-        self.has_roles = "--offer" in run(old, "agent", "--help", check=False)
+        self.switch = Switch(bed) if has_namespaces() else None
         self.running: list[Member] = []
         self.payloads: dict[str, int] = {}
         self.tuples: dict[str, str] = {}
@@ -89,9 +92,10 @@ class Rollout:
         run(self.old, "keygen", keys := str(self.bed.folder / "keys"))
         for number in range(1, 6):
             run(self.old, "keygen", "--identity", identity := str(self.bed.folder / f"identity-{number}"))
-            options = ["--offer", "db"] * self.has_roles + ["--keys", keys] * (self.security != "plain")
+            options = ["--offer", "db"] + ["--keys", keys] * (self.security != "keyless")
             options += ["--identity", identity] * (self.security == "signed")
-            member = Member(self.bed, self.oracle, f"member-{number}", *options)
+            host = self.switch.add_host(f"10.77.0.{number}") if self.switch else None
+            member = Member(self.bed, self.oracle, f"member-{number}", *options, host=host)
             member.start(self.old, self.running[:1])
             member.await_connection()
             self.running.append(member)
@@ -132,10 +136,11 @@ class Rollout:
 
     def replace(self, member: Member) -> None:
         self.running.remove(member)
-        self.judge_messages(member, ended := now())
         member.agent.process.terminate()
         until(partial(self.send_unless, member.has_ended), "the old agent ends", LIMIT, step=0)
-        self.judge_messages(member, ended)
+        self.round()
+        if self.security == "keyless" and self.switch:
+            self.follow_changelog(member)
         member.start(self.bed.program)
         until(partial(self.send_unless, member.is_connected), "the new agent joins", LIMIT, step=0)
         member.await_connection()
@@ -144,12 +149,21 @@ class Rollout:
                 self.oracle.report(member.name, f"the new agent did not read its {kept}")
         self.running.append(member)
 
+    def follow_changelog(self, member: Member) -> None:
+        """The new agent refuses a network address without a key, and names the option that allows it."""
+        member.start(self.bed.program)
+        if member.agent.process.wait(LIMIT) != 64 or "--insecure" not in member.agent.output():
+            self.oracle.report(member.name, f"the refusal names no remedy: {member.agent.output()}")
+        member.agent.options.append("--insecure")
+
     def judge_messages(self, member: Member, before: float) -> None:
         def has_all() -> bool:
             for event in member.agent.new_events():
                 if reader := member.readers.get(event["event"]):
-                    # Within a run, no mark excuses a repetition.
+                    # Without a crash, no mark excuses a repetition.
                     reader.take(self.payloads[event["payload"]])
+                elif event["event"] in ("gap", "orderGap"):
+                    member.readers["delivery"].lose(event["event"], str(event))
             return not any(reader.is_waiting(before) for reader in member.readers.values())
 
         holds(has_all, LIMIT)
@@ -162,8 +176,7 @@ class Rollout:
             living = partial(member.attempt, "members", "--status", "alive", "--json")
             until(lambda: living().stdout.count('"name":"member-') == 5, f"{member.name} lists all", LIMIT)
             until(lambda: member.tuples() == self.tuples, f"{member.name} has the tuples", LIMIT)
-        if self.has_roles:
-            until(self.share_role, "the members agree on the owner of a key", LIMIT, 0.1)
+        until(self.share_role, "the members agree on the owner of a key", LIMIT, 0.1)
 
     def share_role(self) -> bool:
         """Whether all members name the same five owners of a key, and only the first takes it for its own."""
@@ -171,11 +184,9 @@ class Rollout:
         owners = self.running[0].attempt("owner", "--count", "5", key)
 
         def agrees(member: Member) -> bool:
-            # A new agent also needs the answers and confirmations of the old ones.
-            least = ["--least", "5"] * (member.agent.program != self.old)
             code = 0 if owners.stdout.split("\n")[0] == member.name else 3
             return (member.attempt("owner", "--count", "5", key).stdout == owners.stdout
-                    and member.attempt("owner", *least, key).returncode == code)
+                    and member.attempt("owner", "--least", "5", key).returncode == code)
 
         return owners.returncode == 0 and all(map(agrees, self.running))
 
@@ -188,7 +199,7 @@ def killed(old: str, bed: Bed, oracle: Oracle) -> None:
     """Kills an agent just after a message, and starts the other program on its data directory.
 
     The message must come again with its mark, and none that came before. Then each program starts on a
-    directory that the other one has closed in order. The release is 0.4.0 or later."""
+    directory that the other one has closed in order."""
     sender, reader = Member(bed, oracle, "sender"), Member(bed, oracle, "reader")
     record, lines = reader.agent.home / "data/messages", (f"line {number}" for number in range(1, 100))
 
@@ -231,63 +242,24 @@ def killed(old: str, bed: Bed, oracle: Oracle) -> None:
         expect(send())
 
 
-def removed(is_remover_old: bool, old: str, bed: Bed, oracle: Oracle) -> None:
-    """An old and a new member stop with a tuple. Two others remove it, forget those, wait until tombstones
-    are released, and restart. Then the two return."""
-    members = [Member(bed, oracle, name) for name in ("founder", "remover", "away-new", "away-old")]
-    programs = [bed.program, old if is_remover_old else bed.program, bed.program, old]
-    (founder, remover, *away), limit = members, 3 * LIMIT
-
-    def all_have(*keys: str) -> bool:
-        return all(member.tuples().keys() == set(keys) for member in members)
-
-    for member, program in zip(members, programs):
-        member.start(program, [founder] * (member is not founder))
-        member.await_connection(limit)
-    for key in "kept", "removed":
-        founder.agent.run("tuples", "put", key, "value")
-    until(lambda: all_have("kept", "removed"), "all have both tuples", limit, 0.2)
-    for member in reversed(away):
-        member.agent.stop()
-    oracle.event = "the removal"
-    remover.agent.run("tuples", "remove", "removed")
-    for member in away:
-        founder.insist("forget", member.name, seconds=limit)
-    time.sleep(RELEASE)
-    if not is_remover_old and founder.agent.request("info").get("removals", {}).get("count"):
-        oracle.report(founder.name, "the tombstone was not released")
-    oracle.event = "the return"
-    for member in remover, founder:
-        member.agent.stop()
-    for member, program in zip(members, programs):
-        member.start(program)
-    until(lambda: all_have("kept"), "all drop the removed tuple", limit, 0.2)
-    time.sleep(15)
-    if not all_have("kept"):
-        raise Failure("the removed tuple has come back")
-
-
-GROUPS: dict[str, dict[str, Callable[[str, Bed, Oracle], None]]] = {
-    "replaced": {f"{kind} cluster": partial(replaced, kind) for kind in ("plain", "sealed", "signed")},
-    "killed": {"killed agents": killed},
-    "removed": {"an old agent removes": partial(removed, True), "a new one removes": partial(removed, False)},
-}
-
-
-def play(old: str, new: str, group: str, name: str) -> bool:
-    sequence = GROUPS[group][name]
+def play(old: str, new: str, name: str, sequence: Callable[[str, Bed, Oracle], None]) -> bool:
     return passes(f"Upgrade: {name}", new, lambda bed, oracle, _: sequence(old, bed, oracle), Oracle())
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("old", type=os.path.abspath, help="the agent of a release")
+    parser.add_argument("old", type=os.path.abspath, help="the agent of the previous release")
     parser.add_argument("new", type=os.path.abspath, help="the agent of this version")
-    parser.add_argument("groups", nargs="+", choices=GROUPS, help="the sequences, which run at once")
     options = parser.parse_args()
-    chosen = [(group, name) for group in options.groups for name in GROUPS[group]]
-    with ProcessPoolExecutor(len(chosen), max_tasks_per_child=1) as pool:
-        return int(not all(list(pool.map(partial(play, options.old, options.new), *zip(*chosen)))))
+    if not has_namespaces():
+        print("Upgrade: SKIPPED network addresses and --insecure, since they need root and namespaces.")
+    with ProcessPoolExecutor(3, max_tasks_per_child=1) as pool:
+        start = partial(pool.submit, play, options.old, options.new)
+        rollouts = [start(f"{kind} cluster", partial(replaced, kind)) for kind in SECURITIES]
+        verdicts = [rollout.result() for rollout in rollouts]
+        # This sequence depends on time, so it runs alone.
+        verdicts.append(start("killed agents", killed).result())
+    return int(not all(verdicts))
 
 
 if __name__ == "__main__":

@@ -21,8 +21,7 @@ compileall.compile_dir(ROOT / "Python/grapevine", quiet=2)
 
 def pytest_addoption(parser):
     parser.addoption("--grapevine", default=ROOT / ".build/release/grapevine", help="the command")
-    parser.addoption(
-        "--released", action="append", default=[], help="a released command, as COMMIT/grapevine; repeatable")
+    parser.addoption("--released", help="the previous release's command, as COMMIT/grapevine")
 
 
 @pytest.fixture

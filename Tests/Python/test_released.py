@@ -1,4 +1,4 @@
-"""The package and `tuples hold` beside releases. `make upgrade` runs this file, and names their agents."""
+"""The package and `tuples hold` beside the previous release, whose agent `make upgrade` names."""
 
 import json
 import os
@@ -19,60 +19,45 @@ from test_sharing import info
 import grapevine
 from grapevine._seat import Seat
 
+RECORDED: Path = ROOT / "Tests/Released"
 # A release's own tests are the programs that were written for its package.
 SAMPLES: list[str] = ["test_pages.py::test_the_samples_of_python_run"]
-PROGRAMS: list[str] = ["test_calls.py", "test_asyncio.py", "test_restarts.py", *SAMPLES]
+PROGRAMS: list[str] = ["test_calls.py", "test_asyncio.py", "test_restarts.py", "test_sharing.py", *SAMPLES]
 # These use private names, which a later package may change.
 PRIVATE: list[str] = ["test_an_exception_of_a_signal_handler", "test_a_started_founder_returns"]
 
 
 class Release(NamedTuple):
     program: Path
-    version: tuple[int, ...]
 
     def unpack(self, folder: Path) -> None:
         """Writes its package, the tests, and the pages with samples into a folder."""
-        paths: list[str] = ["Python", "Tests/Python", "Docs/python.md", "README.md"]
-        paths += ["Tests/Bed"] * (self.version > (0, 7, 0))
+        paths: list[str] = ["Python", "Tests/Bed", "Tests/Python", "Docs/python.md", "README.md"]
         archive: bytes = subprocess.check_output(
             ["git", "archive", self.program.parent.name, *paths], cwd=ROOT)
         subprocess.run(["tar", "-x"], input=archive, cwd=folder, check=True)
 
 
-def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
-    """Runs a test for each `release` that has a package, for each `sharing_release` whose `start` shares
-    an agent, or for the last release `without_package`."""
-    releases: list[Release] = []
-    for program in metafunc.config.getoption("released"):
-        version: str = subprocess.check_output([program, "--version"], text=True).split()[1]
-        releases.append(Release(Path(program).absolute(), tuple(map(int, version.split(".")))))
-    for name, chosen in {
-        "release": [release for release in releases if release.version >= (0, 7, 0)],
-        "sharing_release": [release for release in releases if release.version >= (0, 8, 0)],
-        "without_package": [release for release in releases if release.version == (0, 6, 0)],
-    }.items():
-        if name in metafunc.fixturenames:
-            metafunc.parametrize(name, chosen, ids=[release.program.parent.name[:8] for release in chosen])
+@pytest.fixture
+def release(request: pytest.FixtureRequest) -> Release:
+    if not (program := request.config.getoption("released")):
+        pytest.skip("--released is missing: run 'make upgrade'")
+    return Release(Path(program).absolute())
 
 
 def test_released_programs_work_with_either_package_and_either_agent(
     bed: PythonBed, release: Release
 ) -> None:
     runs: dict[Path, subprocess.Popen[str]] = {}
-    programs: list[str] = PROGRAMS + ["test_sharing.py"] * (release.version >= (0, 8, 0))
     # The old agent may be built without optimization, so it gets no bursts.
-    for package, agent, tests in ("old", "new", programs), ("new", "new", programs), ("new", "old", SAMPLES):
+    for package, agent, tests in ("old", "new", PROGRAMS), ("new", "new", PROGRAMS), ("new", "old", SAMPLES):
         (tree := bed.home / f"{package}-package-{agent}-agent").mkdir()
         release.unpack(tree)
         omitted: list[str] = ["test_the_package_has_the_agents_version"]
-        # It demands a loss at 20 MB, which the agent has room for. Today's test sends 40 MB.
-        omitted += ["test_a_listener_that_does_not_read_gets_a_loss"] * (release.version == (0, 7, 0))
         if package == "new":
             shutil.rmtree(tree / "Python")
             (tree / "Python").symlink_to(ROOT / "Python")
             omitted += PRIVATE
-            # It expects `topic` among the forbidden differences, but calls may now differ in it.
-            omitted += ["test_other_options_are_named"] * (release.version == (0, 8, 0))
         with (tree / "log").open("w") as log:
             # Its pytest.ini and conftest.py choose the package of that tree.
             runs[tree] = bed.spawn(
@@ -158,24 +143,27 @@ def test_new_holders_continue_through_a_restart_and_an_upgrade_of_a_released_age
 
 
 def test_start_writes_the_record_that_released_packages_compare(bed: PythonBed) -> None:
-    recorded = json.loads((ROOT / "Tests/Released/bedf0b7a/start.json").read_text())
+    recorded = json.loads((RECORDED / "733b0f04/start.json").read_text())
     with grapevine.start(
         bind="127.77.0.26:7946", tag={"größe": "groß"}, topic=["a", "b"], compress=True
     ) as node:
         written = json.loads(Path(node.path).with_suffix(".json").read_text())
+        settings: str = Path(node.path).with_suffix(".conf").read_text()
     assert written["options"] == recorded["options"] and written.keys() >= recorded.keys()
+    settings = settings.replace(written["program"], recorded["program"])
+    assert settings == (RECORDED / "733b0f04/start.conf").read_text()
 
 
 @pytest.mark.parametrize("order", [("old", "new"), ("new", "old")], ids="-then-".join)
 def test_a_released_package_and_this_one_share_an_agent(
-    bed: PythonBed, sharing_release: Release, order: tuple[str, str], monkeypatch: pytest.MonkeyPatch
+    bed: PythonBed, release: Release, order: tuple[str, str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    sharing_release.unpack(bed.home)
+    release.unpack(bed.home)
     address: str = f"{host()}:7946"
     programs: list[subprocess.Popen[str]] = []
     paths: set[str] = set()
     for age in order:
-        tree, agent = (bed.home, sharing_release.program) if age == "old" else (ROOT, bed.program)
+        tree, agent = (bed.home, release.program) if age == "old" else (ROOT, bed.program)
         monkeypatch.setenv("PYTHONPATH", str(tree / "Python"))
         programs.append(bed.python("""
             with grapevine.start(program=sys.argv[1], bind=sys.argv[2], tag={"a": "b"}, timeout=None) as node:
@@ -201,12 +189,12 @@ def unpacked(bed: PythonBed, release: Release) -> Path:
 
 @pytest.mark.parametrize("data", [None, "data"])
 def test_a_deploy_upgrades_the_agent_of_a_released_package_and_corrects_its_restart(
-    bed: PythonBed, sharing_release: Release, data: str | None, monkeypatch: pytest.MonkeyPatch
+    bed: PythonBed, release: Release, data: str | None, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.chdir(bed.home)
     # A restart right after the upgrade first tries the relay, which has left.
     options: dict[str, Any] = {"bind": f"{host()}:7946", "data": data, "join_timeout": "3s"}
-    old = Worker(bed, unpacked(bed, sharing_release), program=sharing_release.program, tag="v=1", **options)
+    old = Worker(bed, unpacked(bed, release), program=release.program, tag="v=1", **options)
 
     def is_current() -> bool:
         status: dict[str, Any] = info(old.path)
@@ -237,12 +225,12 @@ def test_a_deploy_upgrades_the_agent_of_a_released_package_and_corrects_its_rest
 
 @pytest.mark.parametrize("more", [{"data": "data"}, {"topic": "news"}], ids=["data", "topic"])
 def test_a_released_worker_receives_the_messages_of_an_upgrade(
-    bed: PythonBed, sharing_release: Release, more: dict[str, str], monkeypatch: pytest.MonkeyPatch
+    bed: PythonBed, release: Release, more: dict[str, str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.chdir(bed.home)
     peer: Agent = bed.agent()
     options: dict[str, Any] = {"bind": f"{host()}:7946", "join": peer.address, **more}
-    old = Worker(bed, unpacked(bed, sharing_release), program=sharing_release.program, **options)
+    old = Worker(bed, unpacked(bed, release), program=release.program, **options)
     sender = bed.python("""
         import select
         with grapevine.connect(sys.argv[1]) as node:
@@ -262,25 +250,27 @@ def test_a_released_worker_receives_the_messages_of_an_upgrade(
         until(lambda: sorted(old.report()["heard"]) == list(range(count)))
 
 
-def test_only_a_higher_version_replaces_the_agent(
-    bed: PythonBed, sharing_release: Release
-) -> None:
+def test_only_a_higher_version_replaces_the_agent(bed: PythonBed, release: Release) -> None:
     address: str = f"{host()}:7946"
-    old = Worker(bed, unpacked(bed, sharing_release), program=sharing_release.program, bind=address)
-    with grapevine.start(program=sharing_release.program, bind=address, join=bed.agent().address) as node:
+    old = Worker(bed, unpacked(bed, release), program=release.program, bind=address)
+    with grapevine.start(program=release.program, bind=address, join=bed.agent().address) as node:
         until(lambda: len(node.members()) == 2)
         assert not old.report()["losses"]
         with grapevine.start(bind=address, timeout=None):
             agent: int = info(old.path)["process"]
-            grapevine.start(program=sharing_release.program, bind=address, tag="v=1").close()
+            grapevine.start(program=release.program, bind=address, tag="v=1").close()
             status = info(old.path)
     assert status["process"] == agent and status["tags"] == {"v": "1"}
     assert status["version"] == grapevine.__version__
 
 
-def test_start_opens_the_files_of_a_released_package_whose_agent_has_died(bed: PythonBed) -> None:
+@pytest.mark.parametrize("commit", ["bedf0b7a", "733b0f04"])
+def test_start_opens_the_files_of_a_released_package_whose_agent_has_died(
+    bed: PythonBed, commit: str
+) -> None:
     seat = Seat.at("127.77.0.26", 7946)
-    shutil.copy(ROOT / "Tests/Released/bedf0b7a/start.json", seat.input.with_suffix(".json"))
+    for file in (RECORDED / commit).glob("start.*"):
+        shutil.copy(file, seat.input.with_suffix(file.suffix))
     options: dict[str, Any] = {"bind": "127.77.0.26:7946", "tag": {"größe": "klein"}}
     with seat.lifeline():
         with pytest.raises(grapevine.Error, match="compress is set there"):
@@ -290,12 +280,12 @@ def test_start_opens_the_files_of_a_released_package_whose_agent_has_died(bed: P
 
 
 def test_a_running_health_check_continues_through_an_upgrade_of_its_agent(
-    bed: PythonBed, sharing_release: Release
+    bed: PythonBed, release: Release
 ) -> None:
-    witness, agent = bed.agent(), bed.agent(program=sharing_release.program)
+    witness, agent = bed.agent(), bed.agent(program=release.program)
     (healthy := bed.home / "healthy").touch()
     bed.spawn(
-        sharing_release.program, "tuples", "hold", "--agent", agent.path, "web/1", "up",
+        release.program, "tuples", "hold", "--agent", agent.path, "web/1", "up",
         "--check", f"test -e {healthy}", "--interval", "100ms", "--timeout", "30s")
     until(lambda: witness.tuples() == {"web/1": "up"})
     agent.stop()
@@ -304,31 +294,3 @@ def test_a_running_health_check_continues_through_an_upgrade_of_its_agent(
     until(lambda: is_written_by(agent, "web/1"))
     healthy.unlink()
     until(lambda: witness.tuples() == {})
-
-
-def test_a_call_works_or_names_the_version(bed, without_package):
-    old, new = bed.agent("--offer", "db", program=without_package.program), bed.agent()
-    with grapevine.connect(old.path) as node, grapevine.connect(new.path) as other:
-        mirror, news, members = node.mirror("a/"), node.listen(), node.watch_members()
-        node.broadcast("", "1", b"\xff")
-        assert [news.next(PATIENCE).data for _ in range(2)] == [b"1", b"\xff"]
-        version = node.put("a/1", "x", if_absent=True)
-        assert node.get("a/1") == b"x" and node.entries()[0].version == version
-        until(lambda: mirror == {"1": b"x"} and len(node.members()) == 2)
-        assert members.next(PATIENCE).value
-        other.follow(other.questions(), lambda question: other.answer(question, "yes"))
-        assert node.ask("?", within=PATIENCE) == [("m2", b"yes")]
-        node.send("m2", "hello")
-        with pytest.raises(grapevine.Error, match="at most 65536"):
-            node.put("long", b"x" * 1_000_000)
-        for call in node.questions, lambda: node.put("a/2", "", ephemeral=True):
-            with pytest.raises(grapevine.Error, match="0.7.0"):
-                call()
-        hold = [bed.program, "tuples", "hold", "--agent", old.path, "k", "v", "true"]
-        assert "older than this command" in subprocess.run(hold, capture_output=True, text=True).stderr
-        old.stop()
-        other.remove("a/1")
-        old.program = bed.program
-        old.start()
-        node.put("a/2", "", ephemeral=True)
-        until(lambda: mirror == {"2": b""} and not mirror.is_stale)
