@@ -42,7 +42,7 @@ enum SettingsFile {
 
   private static func read(_ path: String) throws(UsageError) -> [Line] {
     var lines: [Line] = []
-    /// The line of each option that may appear only once.
+    /// The line of each option that may have only one value.
     var places: [String: Int] = [:]
     for (index, bytes) in try content(of: path).split(separator: 0x0a, omittingEmptySubsequences: false)
       .enumerated()
@@ -50,11 +50,14 @@ enum SettingsFile {
       let place = "\(path):\(index + 1)"
       do throws(UsageError) {
         guard let arguments = try option(in: bytes) else { continue }
-        lines.append(Line(place: place, arguments: arguments))
-        guard let name = single(arguments) else { continue }
-        if let first = places.updateValue(index + 1, forKey: name) {
-          throw AgentCommand.table.failure("\(name) is already set in line \(first); keep one of them")
+        if let name = single(arguments) {
+          // A script may append a line that the file already has. Only another value is a conflict.
+          if lines.contains(where: { $0.arguments == arguments }) { continue }
+          if let first = places.updateValue(index + 1, forKey: name) {
+            throw AgentCommand.table.failure("\(name) is already set in line \(first); keep one of them")
+          }
         }
+        lines.append(Line(place: place, arguments: arguments))
       } catch {
         throw error.at(place)
       }

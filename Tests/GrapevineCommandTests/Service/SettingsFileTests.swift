@@ -41,6 +41,11 @@ struct SettingsFileTests {
     #expect(try read(Array(line.utf8)) == [["--name", "web-1"]])
   }
 
+  @Test func `a line that repeats an option with the same value counts once`() throws {
+    #expect(
+      try read(Array("keys file\nname a\n--keys=file".utf8)) == [["--keys", "file"], ["--name", "a"]])
+  }
+
   @Test("any editor may have saved it")
   func encodings() throws {
     let text = "# Schlüssel\nname Köln\n\ntag role=web\ntag zone=a\nno-member-events\n"
