@@ -83,8 +83,11 @@ class Machine:
             and info["counts"]["alive"] >= count
         )
 
+    def info(self):
+        return json.loads(self.run("grapevine info --json").splitlines()[-1])
+
     def version(self):
-        return json.loads(self.run("grapevine info --json").splitlines()[-1])["version"]
+        return self.info()["version"]
 
 
 def prepare(network, packages, joins=None, count=3):
@@ -299,6 +302,62 @@ def test_going_back_keeps_a_removal_and_a_new_key_and_an_upgrade_waits_for_a_mac
         agree(machines, {"schema": "42", "later": "1"})
         assert "grapevine_" in machines[0].run("curl -fsS http://127.0.0.1:7980/metrics")
         assert not machines[1].succeeds("dpkg -s grapevine-web")
+
+
+def test_a_new_installation_does_not_start_until_it_has_a_key(packages):
+    with Network() as network:
+        machine = Machine(network, packages, 1)
+        machine.run(machine.recipe(blocks("deploy.md", "Install")[0]))
+        assert not machine.succeeds(blocks("deploy.md", "Start")[0])
+        until(lambda: "grapevine keygen" in machine.journal.read_text(), "the remedy is logged")
+        # The commands in the comments create the key and the password. Scripts also append the line `keys`.
+        machine.run(
+            "cd /etc/grapevine; sed -n 's/^#   //p' agent.conf | bash -e\n"
+            "sed -i 's/^#redis/redis/' agent.conf\n"
+            "echo keys /var/lib/grapevine/keys >>agent.conf; systemctl restart grapevine"
+        )
+        assert machine.key() and "NOAUTH" in machine.attempt("redis-cli ping")[1]
+
+
+def deploy_release_without_key(network, packages):
+    """Starts two machines with the previous release. The first one has its package of the web page too."""
+    machines = [Machine(network, packages, number) for number in (1, 2)]
+    settings = "bind [::]:7946\ndata /var/lib/grapevine\njoin 10.0.0.4:7946\njoin 10.0.0.5:7946\n"
+
+    def install(machine):
+        names = "grapevine*" if machine is machines[0] else "grapevine"
+        machine.run(machine.recipe(f"apt install ./{names}_{packages.released}_amd64.deb\n"))
+        machine.run(f"printf '{settings}' >/etc/grapevine/agent.conf")
+
+    each(machines, install)
+    each(machines, lambda machine: machine.run(blocks("deploy.md", "Start")[0]))
+    write(machines, schema="42")
+    return machines
+
+
+def test_an_upgrade_leaves_a_cluster_without_a_key_running_until_its_operator_opts_out(packages):
+    with Network() as network:
+        first, second = machines = deploy_release_without_key(network, packages)
+        page = filled(blocks("upgrade.md", "Upgrade the service")[0], {"--members 3": "--members 2"})
+        upgrade, process = first.recipe(page), first.info()["process"]
+        unattended = first.recipe(f"dpkg --install ./grapevine*_{packages.version}_amd64.deb")
+        for script in upgrade, unattended:
+            assert "without a key" in first.attempt(script)[1]
+            assert first.info()["process"] == process
+            assert first.run("apt-get -qq check; dpkg --audit") == ""
+        # The page of the previous release stopped the service first.
+        assert not first.succeeds(f"systemctl stop grapevine\n{unattended}")
+        agree(machines, {"schema": "42"})
+        assert first.version() == packages.released
+
+        first.run(blocks("upgrade.md", "Upgrade a service without a key")[0])
+        second.run("echo insecure >>/etc/grapevine/agent.conf")
+        for number, machine in enumerate(machines):
+            machine.run(upgrade)
+            assert machine.version() == packages.version
+            machine.run("systemctl reload grapevine")
+            write(machines, upgraded=number)
+        agree(machines, {"schema": "42", "upgraded": "1"})
 
 
 def test_a_service_that_has_crashed_marks_no_message_that_it_never_had(packages):

@@ -18,7 +18,9 @@ ENABLED = Path("/etc/systemd/grapevine.enabled")
 
 
 def setting(name):
-    lines = Path("/usr/lib/systemd/system/grapevine.service").read_text().splitlines()
+    overrides = sorted(Path("/etc/systemd/system/grapevine.service.d").glob("*.conf"))
+    files = Path("/usr/lib/systemd/system/grapevine.service"), *overrides
+    lines = [line for file in files for line in file.read_text().splitlines()]
     return [line.split("=", 1)[1] for line in lines if line.startswith(name + "=")]
 
 
@@ -34,6 +36,7 @@ def spawn(command, **variables):
         f'mount -t proc -o {",".join(view)} proc /proc && '
         f'exec setpriv --reuid={user.pw_uid} --regid={user.pw_gid} --clear-groups "$@"'
     )
+    variables |= dict(assignment.split("=", 1) for assignment in setting("Environment"))
     with open("/var/log/grapevine.log", "ab") as log:
         return subprocess.Popen(
             ["unshare", "--mount", "sh", "-c", enter, "-", *shlex.split(command)],
@@ -136,6 +139,15 @@ def is_enabled():
     return int(not ENABLED.exists())
 
 
+def show():
+    """Prints the requested properties among the command line and the environment, in systemd's format."""
+    command = f"{{ path=/usr/bin/grapevine ; argv[]={setting('ExecStart')[0]} ; ignore_errors=no }}"
+    for name, value in ("ExecStart", command), ("Environment", " ".join(setting("Environment"))):
+        if f"--property={name}" in sys.argv:
+            print(f"{name}={value}")
+    return 0
+
+
 VERBS = {
     "supervise": supervise,
     "start": start,
@@ -146,6 +158,7 @@ VERBS = {
     "enable": enable,
     "is-enabled": is_enabled,
     "is-active": lambda: int(not (STATE / "active").exists()),
+    "show": show,
     "daemon-reload": lambda: 0,
 }
 sys.exit(VERBS[next(word for word in sys.argv[1:] if not word.startswith("-"))]())

@@ -13,6 +13,7 @@ struct ServiceSandbox {
   private static let properties = [
     "ExecStart", "ProtectSystem", "ProtectHome", "PrivateTmp", "ReadWritePaths", "StateDirectory",
     "RuntimeDirectory", "WorkingDirectory", "User", "Group", "SupplementaryGroups", "MemoryMax", "MemoryHigh",
+    "Environment",
   ]
   /// The timeout for systemd's answer. Chosen here: far more than it needs.
   private static let patience: Nanoseconds = 3_000_000_000
@@ -41,6 +42,11 @@ struct ServiceSandbox {
     ["MemoryMax", "MemoryHigh"].compactMap { values[$0].flatMap { Int($0) } }.min().map {
       AgentMemory(limit: $0)
     }
+  }
+
+  /// Sets `GRAPEVINE_INSECURE` in this process if the unit sets it for the service. Call it before the options are read.
+  func adoptEnvironment() {
+    if words(of: "Environment").contains("GRAPEVINE_INSECURE=1") { setenv("GRAPEVINE_INSECURE", "1", 1) }
   }
 
   /// The absolute paths in the command line of the service, without links.

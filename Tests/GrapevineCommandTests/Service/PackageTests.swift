@@ -23,13 +23,82 @@ struct PackageTests {
   }
 
   private func run(_ script: String, _ arguments: String...) throws {
+    let end = try attempt(script, arguments)
+    try #require(end.code == 0, "\(end)")
+  }
+
+  private func attempt(_ script: String, _ arguments: [String]) throws -> (code: Int32, error: String) {
     let file = Repository.root.appending(path: "Debian/\(script)").path
     let path = "\(root.file("bin")):/usr/bin:/bin"
     let end = try RunningProgram(
       [file] + arguments, environment: ["DPKG_ROOT": root.path, "PATH": path],
       program: URL(filePath: "/bin/sh")
     ).finish()
-    try #require(end.code == 0, "\(end)")
+    return (end.code, end.error)
+  }
+
+  /// Returns the error with which the package refuses an upgrade of a service; empty if it accepts the upgrade.
+  private func refusal(
+    _ settings: [UInt8], options: String = "", environment: String = "", isInUse: Bool = true,
+    from version: String = "0.9.0"
+  ) throws -> String {
+    try FileManager.default.createDirectory(
+      atPath: root.file("run/systemd/system"), withIntermediateDirectories: true)
+    try Data(settings).write(to: URL(filePath: root.file("etc/grapevine/agent.conf")))
+    let command = "/usr/bin/grapevine agent --config /etc/grapevine/agent.conf\(options)"
+    let systemctl = """
+      #!/bin/sh
+      case $2 in
+        --property=ExecStart) echo 'ExecStart={ path=/usr/bin/grapevine ; argv[]=\(command) ; ignore_errors=no }' ;;
+        --property=Environment) echo 'Environment=LIBDISPATCH_LOG=NO \(environment)' ;;
+        *) \(isInUse) ;;
+      esac
+      """
+    try root.write(systemctl, to: "bin/systemctl", mode: 0o755)
+    let end = try attempt("preinst", ["upgrade", version])
+    #expect((end.code == 0) == end.error.isEmpty, "\(end)")
+    return end.error
+  }
+
+  private static let hasDpkg: ConditionTrait = .enabled(
+    if: access("/usr/bin/dpkg", X_OK) == 0, "there is no dpkg")
+
+  @Test(
+    hasDpkg,
+    arguments: [
+      ("bind [::]:7946\n#keys file", "without a key"), ("data /var/lib/grapevine", "without a key"),
+      ("bind 127.0.0.1:7946\njoin lan", "without a key"), ("bind eth0:7946", "without a key"),
+      ("bind 127.0.0.1:7946\nadvertise 10.0.0.4:7946", "without a key"),
+      ("keys file\nredis\non message:jobs=true", "redis-password"),
+      ("keys file\nredis 127.0.0.1:6379\nanswer id", "redis-password"),
+    ])
+  func `an upgrade is refused if the new agent would refuse the settings`(settings: String, cause: String)
+    throws
+  {
+    #expect(try refusal(Array(settings.utf8)).contains(cause))
+    #expect(try refusal(Array(settings.utf8), isInUse: false) == "")
+    #expect(try refusal(Array(settings.utf8), from: "0.10.0") == "")
+  }
+
+  @Test(
+    hasDpkg,
+    arguments: [
+      "bind [::]:7946\nkeys file", " --keys = \"file\"\r\nplaintext send-plain\r\n",
+      "bind [::]:7946\ninsecure",
+      "bind '127.0.0.1:7946' \njoin localhost:7947\njoin [::1]:7948", "bind unix:/run/grapevine",
+      "keys file\nredis\non failed=true", "keys file\nredis unix:redis\non message=true",
+      "keys file\nredis\nredis-password file\non message=true",
+    ])
+  func `an upgrade accepts settings that the new agent accepts`(settings: String) throws {
+    #expect(try refusal(Array(settings.utf8)) == "")
+    #expect(try refusal(Array(try #require(settings.data(using: .utf16)))) == "")
+  }
+
+  @Test(hasDpkg) func `an upgrade accepts a key or an opt-out in the unit`() throws {
+    let settings = Array("bind [::]:7946".utf8)
+    #expect(try refusal(settings, options: " --keys=file") == "")
+    #expect(try refusal(settings, environment: "GRAPEVINE_INSECURE=1") == "")
+    #expect(try refusal(settings, environment: "GRAPEVINE_INSECURE=0") != "")
   }
 
   @Test("it creates the settings once, leaves them to people, and removes them with the rest")
