@@ -41,7 +41,6 @@ spec:
             - --name=$(POD_NAME)
             - --join=gossip:7946
             - --join-timeout=forever
-            - --wait-for-contacts
             # A pod that dies never returns under its name, so stop listing it as failed, which ends its alert.
             # Five minutes is also how long members retain messages for an unreachable member.
             - --forget-after=5m

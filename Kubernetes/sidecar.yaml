@@ -62,7 +62,6 @@ spec:
             - --cluster=web
             - --join=web-gossip:7946
             - --join-timeout=forever
-            - --wait-for-contacts
             # The service still lists the pods of a dead node, so the wait must end. It must outlast the 30 s for which
             # cluster DNS often caches an answer, or a new pod becomes ready without the tuples of the pod that it replaces.
             - --serve-alone-after=45s

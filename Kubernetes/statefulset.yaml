@@ -44,7 +44,6 @@ spec:
             - --join=grapevine-1.gossip:7946
             - --join=grapevine-2.gossip:7946
             - --join-timeout=forever
-            - --wait-for-contacts
             # Longer than the 30 s for which cluster DNS often caches the old addresses of the other pods.
             - --serve-alone-after=45s
             - --keys=/run/secrets/grapevine/keys
