@@ -13,7 +13,7 @@ FRAGMENT_BYTES = 1136
 
 class Peer(Agent):
     def __init__(self, bed: Bed, host: Host) -> None:
-        super().__init__(bed, host.name, host=host, stdin=subprocess.PIPE, bufsize=0)
+        super().__init__(bed, host.name, "--insecure", host=host, stdin=subprocess.PIPE, bufsize=0)
 
     def write(self, lines: bytes) -> None:
         """Writes to the standard input, and blocks while the agent accepts nothing."""

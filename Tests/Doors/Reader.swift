@@ -35,7 +35,7 @@ enum Reader {
       contacts: Array(words[3...]),
       joinTimeout: .seconds(600),
       logger: { say("log", $0.metadata["kind"] ?? $0.metadata["event"] ?? "-", $0.message) })
-    (configuration.core.keptBytes, configuration.core.waitsForContacts) = (64 << 20, true)
+    configuration.isInsecure = true
     let node = try await GossipNode(configuration)
     // Docs/in-a-swift-server.md and Docs/coming-from-redis.md.
     let (plain, news) = (node.deliveries(), try await node.deliveries(topic: "news"))

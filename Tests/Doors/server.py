@@ -54,7 +54,9 @@ class Server:
         self.host = self.site.add_host()
         self.agent = cluster.bed.agent(
             name, "--no-deliveries", "--topic", "news", "--on", ON_MESSAGE, "--on-missed", "run",
-            "--on", ON_TUPLE, "--keep", "64MiB", program=released, host=self.host)
+            "--on", ON_TUPLE, "--keep", "64MiB", program=released, host=self.host,
+            # Unlike --insecure, the variable also suits an agent of 0.9.0.
+            env={**os.environ, "GRAPEVINE_INSECURE": "1"})
         self.home, self.redis = self.agent.home, f"unix:{self.agent.home}/redis"
         self.agent.options += ["--data", "agent-data"] * kind.has_data
         self.agent.options += ["--redis", self.redis] * kind.has_redis

@@ -75,10 +75,12 @@ def test_topics_seeds_and_the_log_level_take_effect(
 ) -> None:
     caplog.set_level("INFO", "grapevine")
     peer = bed.agent()
-    with grapevine.start(bind=address, topic="old") as first, first.listen() as everything:
+    # Without a key, the seed `lan` needs `insecure`.
+    options: dict[str, Any] = {"bind": address, "insecure": True}
+    with grapevine.start(**options, topic="old") as first, first.listen() as everything:
         first.put("flag", "on")
         seeds: list[str] = ["lan", f"{host()}:9", peer.address]
-        grapevine.start(bind=address, topic="new", join=seeds, log_level="info", timeout=None).close()
+        grapevine.start(**options, topic="new", join=seeds, log_level="info", timeout=None).close()
         until(lambda: peer.tuples() == {"flag": "on"} and "reloaded" in caplog.text)
         assert "seed lan was not joined" in caplog.text and ":9 has not responded" in caplog.text
         with grapevine.connect(peer.path) as other:

@@ -52,7 +52,7 @@ class LimitedAgent(Agent):
 
     def __init__(self, bed, group, has_store):
         super().__init__(
-            bed, "agent", "--log-level", "error", "--http", "0.0.0.0:7980", "--metrics-only",
+            bed, "agent", "--insecure", "--log-level", "error", "--http", "0.0.0.0:7980", "--metrics-only",
             *["--data", "data"] * has_store, address="0.0.0.0:7946", stdout=subprocess.DEVNULL)
         self.enter = ["sh", "-c", f'echo $$ >{group}/cgroup.procs && exec "$@"', "sh"]
         self.wrapper = [*self.enter, "unshare", "--net"]
