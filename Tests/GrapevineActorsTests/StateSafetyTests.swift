@@ -94,24 +94,45 @@ struct StateSafetyTests {
         loads(cart, as: OldCart?.none), loads(["a": [nil, cart]], as: [String: [OldCart?]]()),
         loads(Step.paid(cart: cart), as: Step.paid(cart: OldCart())),
         loads(["first": cart], as: Shop(first: OldCart(), second: nil)),
-        loads(Offer(first: cart), as: Loose(first: OldCart())),
+        loads(["first": cart], as: Loose(first: OldCart())),
       ]
       #expect(results == Array(repeating: cart.credit == nil, count: 5))
     }
     #expect(
       try await !loads(Offer(), as: Shop(first: OldCart(), second: nil)),
       "a cart's droppedFields do not cover its neighbour")
-    #expect(await system.node.notices.first { $0.kind == .fieldsDropped }?.subject == "\"second\"")
+    #expect(try await !loads(Offer(), as: Loose(first: OldCart())), "a plain wrapper is protected too")
     await system.node.leave()
   }
 
-  @Test func `a released program drops a field with a notice, and its store may keep instances`() async throws
+  @Test(arguments: [false, true]) func `a rollback cannot erase a field of a plain Codable type`(
+    isOwnStore: Bool
+  )
+    async throws
   {
+    struct Old: Codable { var visits = 0 }
+    struct New: Codable { var visits = 0, credit: Int? }
     let system = try await Pair.system()
-    try put(["posts": 7, "likes": 3], at: "a")
-    #expect(try await system.tallies(in: store)["a"].post() == 8)
+    let wallets = RoleStore(
+      isOwnStore ? store : store.rows, of: try await system.node.role("wallets"), .patient)
+    _ = try await wallets.identify()
+    func load<Value: Codable & Sendable>(_ initial: Value) async throws -> Value {
+      let state = try await StoredState(claiming: "a", in: wallets, initial: initial, hasAlarm: false) { _ in
+      }
+      return state.value
+    }
+    try put(New(visits: 3), at: "a", of: "wallets")
+    #expect(try await load(Old()).visits == 3)
+    try put(New(credit: 500), at: "a", of: "wallets")
+    let error = await #expect(throws: ConfigurationError.self) { try await load(Old()) }
     #expect(
-      await system.node.notices.first { $0.kind == .fieldsDropped }?.description.contains("likes") == true)
+      ["credit", "StoredValue", "droppedFields"].allSatisfy { error?.description.contains($0) == true })
+    #expect(try await load(New()).credit == 500)
+    await system.node.leave()
+  }
+
+  @Test func `a store may keep instances instead of encoding them`() async throws {
+    let system = try await Pair.system()
     let tally = try await system.tallies(in: InstanceStore(), as: "instances")["a"]
     for count in 1...2 {
       #expect(try await tally.post() == count)

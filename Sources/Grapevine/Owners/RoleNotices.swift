@@ -135,19 +135,6 @@ extension Notice.Kind {
     """
   }
 
-  /// The stored value of the entity `name` contains fields that this version of your program does not know,
-  /// for example after a rollback. The next save erases those fields.
-  ///
-  /// To prevent the data loss, conform the type to `StoredValue`. An entity with unknown fields then refuses
-  /// to start, unless `droppedFields` lists them.
-  public static let fieldsDropped: Notice.Kind = Notice.Kind("fieldsDropped") { notice in
-    """
-    the next save of \(notice.quotedName) erases fields that this program does not know \
-    (\(notice.subject ?? "")): conform their type to StoredValue, which refuses to load such a value unless \
-    droppedFields lists the fields
-    """
-  }
-
   /// The stored values of the entity or role `name` could not be checked for unknown fields, so a save may
   /// erase fields that another version of your program wrote.
   ///

@@ -117,16 +117,13 @@ extension RoleStore {
           .fieldsUnchecked, name: key.description,
           cause: "BinaryCoding must be able to encode the value, in at most \(BinaryCoding.depthMax) levels"))
     }
-    let fields: Set<String> = lost.protected.isEmpty ? lost.unprotected : lost.protected
-    guard !fields.isEmpty else { return }
-    let names: String = fields.sorted().joined(separator: ", ").excerpt
-    guard !lost.protected.isEmpty else {
-      return role.reportKey(Notice(.fieldsDropped, name: key.description, cause: names))
-    }
+    guard !lost.isEmpty else { return }
+    let names: String = lost.sorted().joined(separator: ", ").excerpt
     throw ConfigurationError(
       description:
         "the stored state of \(key.description.debugDescription) has fields that \(Value.self) would erase (\(names.debugDescription)): "
-        + "deploy the version that declares them, or list them in droppedFields")
+        + "deploy the version that declares them, or conform their type to StoredValue and list them in droppedFields"
+    )
   }
 }
 

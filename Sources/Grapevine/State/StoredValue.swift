@@ -1,10 +1,10 @@
 // Finds the stored fields that this version of a program does not know, and that its next save would erase.
 
-/// A stored value that an older version of your program never damages.
+/// A stored value that can drop fields on purpose.
 ///
-/// A host refuses a key if such a value has a field, at any depth, that the host's type would not save again. The value may itself lie in
-/// an optional, a collection or another type. Outside such values, the host gives the notice `fieldsDropped`,
-/// and its next save erases the field.
+/// A host refuses to load any stored value that has a field, at any depth, that the host's type would not save
+/// again. An older version of your program therefore never erases a newer version's fields. To remove or rename
+/// a field, conform its type to this protocol, and list the old name in ``droppedFields``.
 public protocol StoredValue: Codable, Sendable {
   /// The names of the fields that you have removed or renamed on purpose, in this type or its parts; none by default.
   static var droppedFields: Set<String> { get }
@@ -15,20 +15,13 @@ extension StoredValue {
   public static var droppedFields: Set<String> { [] }
 }
 
-/// The names of the fields that a save would erase, without the `droppedFields`.
-struct LostFields {
-  /// The fields within a `StoredValue`, and the other fields.
-  var protected: Set<String> = []
-  var unprotected: Set<String> = []
-}
-
 /// A decoded value, and the fields that it has lost. It works with any decoder, since a store chooses its own format.
 struct InspectedValue<Value: Codable & Sendable>: Codable, Sendable {
   let value: Value
-  /// Nil when the value cannot be encoded again.
-  let lostFields: LostFields?
+  /// The fields that a save would erase, without the `droppedFields`. Nil when the value cannot be encoded again.
+  let lostFields: Set<String>?
 
-  init(unchecked value: Value) { (self.value, lostFields) = (value, LostFields()) }
+  init(unchecked value: Value) { (self.value, lostFields) = (value, []) }
 
   init(from decoder: any Decoder) throws {
     value = try decoder.singleValueContainer().decode(Value.self)
@@ -40,12 +33,12 @@ struct InspectedValue<Value: Codable & Sendable>: Codable, Sendable {
     let known = FieldTree()
     _ = bytes.withUnsafeBytes { known.add(CBORView(bytes: $0), at: 0) }
     known.findUnknown(in: decoder)
-    var lost = LostFields()
+    var lost: Set<String> = []
     known.collect(into: &lost)
-    // Most values have lost nothing, and need no second walk.
-    if !lost.unprotected.isEmpty {
+    // Most values have lost nothing, and need no second walk to find the `droppedFields`.
+    if !lost.isEmpty {
       try ValueWalk(known).encode(value)
-      lost = LostFields()
+      lost = []
       known.collect(into: &lost)
     }
     lostFields = lost
@@ -62,8 +55,8 @@ private final class FieldTree {
   private var surplus: (maps: Int, uses: Int) = (0, 0)
   /// The stored item's fields that are not null, and not in this tree.
   private var unknown: Set<String> = []
-  /// Nil unless a `StoredValue` begins here.
-  private var droppedFields: Set<String>?
+  /// The `droppedFields` of the `StoredValue` that begins here.
+  private var droppedFields: Set<String> = []
 
   private var hasFields: Bool { fields != nil || elements?.hasFields == true }
 
@@ -114,26 +107,22 @@ private final class FieldTree {
   }
 
   /// Collects the unknown fields, and the fields that only some elements of an array have lost, since the elements have different types.
-  func collect(into lost: inout LostFields, dropping outer: Set<String>? = nil) {
-    let dropped: Set<String>? = droppedFields?.union(outer ?? []) ?? outer
+  func collect(into lost: inout Set<String>, dropping outer: Set<String> = []) {
+    let dropped: Set<String> = droppedFields.union(outer)
     var names: Set<String> = unknown
     elements?.collect(into: &lost, dropping: dropped)
     for (name, tree) in fields ?? [:] {
       if surplus.maps == 0, tree.surplus.uses < 0 { names.insert(name) }
       tree.collect(into: &lost, dropping: dropped)
     }
-    if let dropped {
-      lost.protected.formUnion(names.subtracting(dropped))
-    } else {
-      lost.unprotected.formUnion(names)
-    }
+    lost.formUnion(names.subtracting(dropped))
   }
 }
 
 extension FieldTree: ValueVisitor {
   func visit<Value>(_ value: Value) -> Bool {
     if let type = Value.self as? any StoredValue.Type {
-      droppedFields = type.droppedFields.union(droppedFields ?? [])
+      droppedFields.formUnion(type.droppedFields)
     }
     return hasFields
   }
