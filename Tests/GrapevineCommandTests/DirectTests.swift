@@ -35,7 +35,9 @@ struct DirectWordTests {
     #expect(words.line("broadcast") == "broadcast 7 topic=a%20topic order=causal")
     let read = try DirectWords(broadcast: bytes(words.line("broadcast")))
     #expect(read == words && read.topic == "a topic" && read.order == .causal)
-    (words.topic, words.order) = ("", .unordered)
+    (words.topic, words.order, words.time) = ("", .unordered, .seconds(1))
+    #expect(try DirectWords(broadcast: bytes(words.line("broadcast"))).order == .unordered)
+    (words.order, words.time) = (nil, nil)
     words.members = ["a b"]
     #expect(try DirectWords(send: bytes(words.line("send"))) == words)
   }
@@ -60,10 +62,10 @@ struct DirectWordTests {
   }
 
   @Test(
-    "a message to all has a topic, an order, or receipts",
+    "a broadcast with invalid or incompatible options is refused",
     arguments: [
       "broadcast", "broadcast 1 topic=", "broadcast 1 order=lifo", "broadcast 1 count=5 topic=a",
-      "broadcast 1 count=5 order=fifo", "broadcast 1 count=5 order=urgent", "broadcast 1 else=1",
+      "broadcast 1 count=5 order=urgent", "broadcast 1 else=1",
       "broadcast 1 topic=\(String(repeating: "x", count: 256))",
     ])
   func refusedBroadcast(line: String) {
@@ -264,6 +266,21 @@ struct DirectEndToEndTests {
     let nobody = try grapevine("send", "--to", "nobody", "x")
     #expect(nobody.code == 1 && nobody.error.contains("no living member"), "\(nobody)")
     #expect(try grapevine("send", "--to", "b", "--count", "1", "x").code == 64)
+    for one in running { one.process.terminate() }
+    for one in running { #expect(one.finish().code == 0) }
+  }
+
+  @Test func `sent messages and lines of standard input arrive in order on a lossy network`() throws {
+    let directory = try TemporaryDirectory()
+    let running = try agents([("a", []), ("b", ["--loss", "0.2"])], in: directory)
+    let texts = (0..<40).map { "number \($0) " + String(repeating: "x", count: $0 % 2 == 0 ? 20_000 : 700) }
+    for text in texts[..<20] {
+      #expect(try RunningProgram(["send", "--agent", directory.file("a.sock"), text]).finish().code == 0)
+    }
+    running[0].say(texts[20...].joined(separator: "\n") + "\n")
+    for number in texts.indices {
+      try #require(running[1].line(with: "\"delivery\"")?.contains("number \(number) ") == true)
+    }
     for one in running { one.process.terminate() }
     for one in running { #expect(one.finish().code == 0) }
   }

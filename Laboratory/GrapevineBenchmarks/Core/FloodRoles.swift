@@ -57,7 +57,9 @@ struct FloodSetup {
     if !packing { core.messagesPerDatagram = 1 }
     // A message of 1,200 bytes needs a datagram with room for its head.
     let overhead = keys == nil ? 0 : SealedFrame.overhead
-    if size > core.payloadLimit - overhead { core.datagramLimit = size + 40 + overhead }
+    if size > core.orderedPayloadLimit(topicLength: 0) - overhead {
+      core.datagramLimit = size + 54 + overhead
+    }
     let isUnix = UnixAddress.isWritten(carrier)
     var configuration = GossipNode.Configuration(bind: isUnix ? carrier : "127.0.0.1:0", core: core)
     configuration.transport = isUnix ? .unix : carrier == "tcp" ? .tcp : .udp

@@ -22,7 +22,7 @@ extension GossipNode {
   ///   acknowledge the message. `CancellationError` if the task is cancelled, which also cancels a large
   ///   message. After the last two errors, the member may still have received the message.
   public nonisolated(nonsending) func send(_ content: some MessageContent, to member: StableID) async throws {
-    let message = try encode(content)
+    let message: EncodedMessage = try content.encodedMessage()
     try await acquainted(with: [member]) { try await sendConfirmed { try $0.send(message, to: member) } }
   }
 
@@ -39,7 +39,7 @@ extension GossipNode {
     _ content: some MessageContent, to member: StableID,
     onProgress: @escaping @Sendable (_ bytes: Int, _ total: Int) -> Void
   ) async throws {
-    let message = try encode(content)
+    let message: EncodedMessage = try content.encodedMessage()
     let total = message.bytes.count
     try await acquainted(with: [member]) {
       try await sendConfirmed { try $0.send(message, to: member) { if $0 < total { onProgress($0, total) } } }
@@ -150,7 +150,7 @@ extension GossipNode {
   public nonisolated(nonsending) func ask(
     _ content: some MessageContent, of audience: Audience = .all, within time: Duration = .seconds(5)
   ) async throws -> MemberAnswers {
-    let message = try encode(content)
+    let message: EncodedMessage = try content.encodedMessage()
     let (endCall, isOnLoop) = (callEnder, isOnLoop)
     let ask: @Sendable (NodeClient) throws -> Attempt<MemberAnswers> = {
       try $0.ask(message, audience, lifetime: time, isOnLoop: isOnLoop, onCancel: endCall)
@@ -176,25 +176,32 @@ extension GossipNode {
   /// read the message yet. This node is not counted. Once the count is stable, it includes each member
   /// exactly once. Counts are summed along the broadcast tree, so they need few datagrams.
   ///
+  /// The message is delivered in per-sender order, like other broadcasts.
+  ///
   /// The stream finishes at the timeout, or when the node leaves. A slow reader sees only the latest count.
   ///
   /// - Throws: The same errors as `broadcast`.
   public nonisolated(nonsending) func broadcastCounting(
     _ content: some MessageContent, within time: Duration = .seconds(10)
   ) async throws -> AsyncStream<Int> {
-    try await CountedBroadcast.send(content, by: self, within: time).counts
+    try await CountedBroadcast.send(content, order: .fifo, by: self, within: time).counts
   }
 }
 
 extension CountedBroadcast {
   /// Broadcasts as `GossipNode.broadcastCounting` does, and also returns the message's number.
   package static nonisolated(nonsending) func send(
-    _ content: some MessageContent, by node: GossipNode, within time: Duration
+    _ content: some MessageContent, order: MessageOrder, by node: GossipNode, within time: Duration
   ) async throws -> CountedBroadcast {
-    let message = try node.encode(content)
+    let message: EncodedMessage = try content.encodedMessage()
     let endCall = node.callEnder
-    guard message.bytes.count > node.payloadLimit, !node.outbox.stagesLong(message.bytes.count) else {
-      return try await node.retry { try $0.broadcastCounted(message, lifetime: time, onEnd: endCall) }
+    if order != .unordered { try await node.flushStage() }
+    let length: Int = message.bytes.count
+    guard length > node.outbox.shortLimit(topicLength: 0, order: order), !node.outbox.stagesLong(length)
+    else {
+      return try await node.retry {
+        try $0.broadcastCounted(message, order: order, lifetime: time, onEnd: endCall)
+      }
     }
     let limit = node.largeLimit
     guard message.bytes.count <= limit else { throw BroadcastError.tooLarge(limit: limit) }
@@ -202,7 +209,8 @@ extension CountedBroadcast {
       throw BroadcastError.wouldBlock
     }
     return try await node.retry {
-      try $0.broadcastCounted(large, isTagged: message.isTagged, lifetime: time, onEnd: endCall)
+      try $0.broadcastCounted(
+        large, LargeHandling(isTagged: message.isTagged, order: order), lifetime: time, onEnd: endCall)
     }
   }
 }

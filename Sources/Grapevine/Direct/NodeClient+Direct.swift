@@ -70,16 +70,17 @@ extension NodeClient {
     }
   }
 
-  /// Broadcasts a message after those that are staged, and counts the members that have it.
+  /// Broadcasts a message, and counts the members that have it.
   func broadcastCounted(
-    _ message: EncodedMessage, lifetime: Duration, onEnd: @escaping @Sendable (UInt64) -> Void
+    _ message: EncodedMessage, order: MessageOrder, lifetime: Duration,
+    onEnd: @escaping @Sendable (UInt64) -> Void
   ) throws -> Attempt<CountedBroadcast> {
     guard driver.node.canCountReceipts(now: MonotonicClock.now()) else { return .mustWait(since: room.epoch) }
     do throws(BroadcastError) {
       let now = MonotonicClock.now()
       updateLongReports()
       let sequence: UInt64 = try message.bytes.withRawBytes { bytes throws(BroadcastError) in
-        let handling: Outbox.Handling = Outbox.Handling(isTagged: message.isTagged)
+        let handling: Outbox.Handling = Outbox.Handling(isTagged: message.isTagged, order: order)
         let sequence: UInt64 = try driver.broadcast(bytes, handling, now: now)
         echo(bytes, handling, sequence: sequence)
         return sequence
@@ -94,13 +95,13 @@ extension NodeClient {
 
   /// Broadcasts a large message, and counts the members that have all of it.
   func broadcastCounted(
-    _ content: LargeContent, isTagged: Bool, lifetime: Duration,
+    _ content: LargeContent, _ handling: LargeHandling, lifetime: Duration,
     onEnd: @escaping @Sendable (UInt64) -> Void
   ) throws -> Attempt<CountedBroadcast> {
     guard driver.node.canCountReceipts(now: MonotonicClock.now()) else { return .mustWait(since: room.epoch) }
     do throws(BroadcastError) {
-      let id = try driver.broadcast(large: content, LargeHandling(isTagged: isTagged))
-      echo(content, LargeHandling(isTagged: isTagged), id: id)
+      let id = try driver.broadcast(large: content, handling)
+      echo(content, handling, id: id)
       return .done(
         CountedBroadcast(
           sequence: id.sequence, counts: try counts(of: id.sequence, lifetime: lifetime, onEnd: onEnd)))

@@ -17,9 +17,6 @@ final class Outbox: Sendable {
     var isServed: Bool = false
     /// Whether the sender has already waited for room.
     var hasWaited: Bool = false
-
-    /// Whether it travels as it is.
-    var isPlain: Bool { order == .unordered && topic.isEmpty }
   }
 
   /// The most bytes that are staged. Chosen here: a few thousand small messages, as many as are sent in one
@@ -29,14 +26,15 @@ final class Outbox: Sendable {
   let stage: Stage
   /// Set after each ordered message that is not served; see `GossipNode.fillTap`.
   let hasOrdered = Atomic<Bool>(false)
-  private let payloadLimit: Int
+  /// The most bytes of topic and payload that fit into a datagram in any order.
+  private let orderedLimit: Int
   private let core: GrapevineCore.Configuration
   /// The longest payload that exceeds a datagram and is staged, since the log keeps it; 0 when there is none.
   private let longLimit: Int
 
   init(_ core: GrapevineCore.Configuration) {
-    (self.core, payloadLimit) = (core, core.payloadLimit)
-    longLimit = core.loggedLimit > payloadLimit ? core.loggedLimit : 0
+    (self.core, orderedLimit) = (core, core.orderedPayloadLimit(topicLength: 0))
+    longLimit = core.loggedLimit > core.payloadLimit ? core.loggedLimit : 0
     // With room for its head and its topic.
     stage = Stage(capacity: max(Self.stageBytes, longLimit + 512), isOpen: false)
   }
@@ -53,7 +51,11 @@ final class Outbox: Sendable {
   ///
   /// - Throws: `tooLarge`, `notConnected`, `topicTooLong`, `unordered`.
   func push(_ payload: UnsafeRawBufferPointer, _ handling: Handling) throws(BroadcastError) -> Stage.Outcome {
-    if !handling.isPlain || payload.count > payloadLimit { try check(payload, handling) }
+    if payload.count + handling.topic.count > orderedLimit || handling.topic.count > 255
+      || handling.level != .reliable
+    {
+      try check(payload, handling)
+    }
     let outcome = stage.push(
       StagedHead(handling, length: payload.count).word, handling.topic, payload, hasWaited: handling.hasWaited
     )
@@ -64,7 +66,7 @@ final class Outbox: Sendable {
     return outcome
   }
 
-  /// Checks the limits of long messages and of those with a topic or an order, which the core would refuse otherwise.
+  /// Throws for a message that the core would refuse.
   private func check(_ payload: UnsafeRawBufferPointer, _ handling: Handling) throws(BroadcastError) {
     guard handling.topic.count <= 255 else { throw .topicTooLong }
     guard handling.level == .reliable || handling.order == .unordered else { throw .unordered }
@@ -110,9 +112,9 @@ private struct StagedHead {
 
   /// The handling without the topic.
   var handling: Outbox.Handling {
-    var handling = Outbox.Handling()
-    // Most messages have the usual one.
-    guard UInt32(truncatingIfNeeded: word) != 0 else { return handling }
+    var handling = Outbox.Handling(order: .fifo)
+    // Most messages have the default handling.
+    guard UInt32(truncatingIfNeeded: word) != UInt32(MessageOrder.fifo.rawValue) << 8 else { return handling }
     handling.level = DeliveryLevel(rawValue: UInt8(truncatingIfNeeded: word)) ?? .reliable
     handling.order = MessageOrder(rawValue: UInt8(truncatingIfNeeded: word >> 8)) ?? .unordered
     handling.isTagged = word >> 16 & 1 != 0

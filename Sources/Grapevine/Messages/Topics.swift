@@ -50,7 +50,7 @@ extension GossipNode {
 
   /// Returns a handle to publish and subscribe to a topic. `order` applies to the messages that you publish
   /// through the handle.
-  public nonisolated func topic(_ name: String, order: MessageOrder = .unordered) -> Topic {
+  public nonisolated func topic(_ name: String, order: MessageOrder = .fifo) -> Topic {
     Topic(node: self, name: name, order: order)
   }
 }

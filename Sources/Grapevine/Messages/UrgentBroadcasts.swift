@@ -22,7 +22,7 @@ extension GossipNode {
   public nonisolated(nonsending) func broadcast(
     urgent content: some MessageContent, topic: String = ""
   ) async throws {
-    let message = try encode(content)
+    let message: EncodedMessage = try content.encodedMessage()
     try await retry { try $0.broadcastUrgent(message, topic: Array(topic.utf8)) }
   }
 }

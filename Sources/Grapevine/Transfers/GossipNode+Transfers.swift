@@ -74,11 +74,12 @@ extension GossipNode {
   /// - Parameters:
   ///   - payload: The message, at least one byte. The node copies it once.
   ///   - topic: The topic, up to 255 bytes of UTF-8. Omit it to reach all members.
-  ///   - order: The ordering guarantee. Later ordered messages wait for this message.
+  ///   - order: The ordering guarantee. Later ordered messages in the topic wait for this message, unless you
+  ///     pass `.unordered`.
   /// - Throws: `BroadcastError.tooLarge`, `.topicTooLong`, `.empty` or `.notConnected`; or
   ///   `CancellationError`. In every case, the message was not sent.
   public nonisolated(nonsending) func transfer(
-    _ payload: [UInt8], topic: String = "", order: MessageOrder = .unordered
+    _ payload: [UInt8], topic: String = "", order: MessageOrder = .fifo
   ) async throws -> OutgoingTransfer {
     // Subscribed before it begins, so that nothing is missed.
     let all = client.transfers.subscribe()
@@ -118,17 +119,17 @@ extension GossipNode {
     guard let content = payload.withUnsafeBytes({ LargeContent(copying: $0) }) else {
       throw BroadcastError.wouldBlock
     }
+    if handling.order != .unordered { try await flushStage() }
     return try await retry { try $0.startTransfer(content, handling) }
   }
 }
 
 extension NodeClient {
-  /// Begins a large message if there is room. An ordered one waits until all staged messages are accepted.
+  /// Begins a large message if there is room.
   func startTransfer(_ content: LargeContent, _ handling: LargeHandling) throws(BroadcastError) -> Attempt<
     TransferID
   > {
     do throws(BroadcastError) {
-      guard handling.order == .unordered || takeStaged() else { return .mustWait(since: room.epoch) }
       guard !inbox.wantsOwn || !waitsForOwnReaders else { return .mustWait(since: room.epoch) }
       let id: TransferID = try driver.broadcast(large: content, handling)
       echo(content, handling, id: id)

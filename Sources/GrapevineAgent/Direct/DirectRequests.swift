@@ -41,6 +41,7 @@ extension ControlRequest {
       isLong: true,
       answer: { call, answer in
         let words = try DirectWords(broadcast: call.words)
+        let order: MessageOrder = words.order ?? .fifo
         try await reporting {
           guard let time = words.time else {
             if words.isUrgent {
@@ -50,14 +51,12 @@ extension ControlRequest {
                 throw ControlFailure(
                   "an urgent message is limited to \(limit) bytes: send this one without --urgent")
               }
-            } else if words.topic.isEmpty, words.order == .unordered {
-              try await node.broadcast(call.value)
             } else {
-              try await node.broadcast(call.value, topic: words.topic, order: words.order)
+              try await node.broadcast(call.value, topic: words.topic, order: order)
             }
             return try await answer.post { $0.object { $0.field("end", true) } }
           }
-          try await count(call.value, for: time, node, answer)
+          try await count(call.value, order: order, for: time, node, answer)
         }
       })
   }
@@ -65,9 +64,9 @@ extension ControlRequest {
   /// Broadcasts, and reports how many members have received the message, until all have or the timeout
   /// expires.
   private static func count(
-    _ payload: [UInt8], for time: Duration, _ node: GossipNode, _ answer: ControlAnswer
+    _ payload: [UInt8], order: MessageOrder, for time: Duration, _ node: GossipNode, _ answer: ControlAnswer
   ) async throws {
-    let broadcast = try await CountedBroadcast.send(payload, by: node, within: time)
+    let broadcast = try await CountedBroadcast.send(payload, order: order, by: node, within: time)
     let receivers = await node.members.all.filter { $0.isLiving && $0.run != node.identity }
     let others = receivers.count
     var last = others > 0 ? await follow(broadcast.counts, until: others, for: time, answer) : 0

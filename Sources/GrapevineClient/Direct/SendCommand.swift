@@ -19,14 +19,14 @@ package enum SendCommand {
         name: "--count", placeholder: "TIME", value: .time(0.001...86_400, default: 5),
         help:
           "Wait up to TIME for delivery receipts and print their count, then query the remaining members "
-          + "and list any that did not confirm. Cannot be combined with --topic, --order or --urgent",
+          + "and list any that did not confirm. Cannot be combined with --topic or --urgent",
         defaultText: "no receipts"),
       Option(
         name: "--topic", placeholder: "NAME", value: .text(default: ""),
         help: "Publish to this topic. Only subscribers receive the message, such as agents with --topic NAME",
         defaultText: "no topic, so all members receive it"),
       Option(
-        name: "--order", placeholder: "ORDER", value: .choice(["none", "fifo", "causal"], default: "none"),
+        name: "--order", placeholder: "ORDER", value: .choice(["fifo", "causal", "none"], default: "fifo"),
         help:
           "The delivery order. fifo: after this agent's earlier ordered messages in the topic. causal: "
           + "also after every causal message that this agent has delivered or sent. none: unordered"),
@@ -69,7 +69,7 @@ package enum SendCommand {
       grapevine send --to web-1 "reload"
       grapevine send --urgent "stop all writes"
       grapevine send --count 10 <news.txt
-      grapevine send --topic news --order fifo --file report.pdf
+      grapevine send --topic news --order none --file report.pdf
       """)
 
   package static func main(_ list: [String]) throws(UsageError) -> Int32 {
@@ -88,13 +88,13 @@ package enum SendCommand {
       words.topic = arguments.text("--topic")
       if let fault = DirectWords.fault(ofTopic: words.topic) { throw table.failure("--topic \(fault)") }
     }
-    words.order = DirectWords.order(named: arguments.text("--order")) ?? .unordered
-    let isPlain = words.topic.isEmpty && words.order == .unordered
-    guard isPlain || !arguments.has("--to") else {
+    if arguments.has("--order") { words.order = DirectWords.order(named: arguments.text("--order")) }
+    let isOrdered: Bool = words.order == .fifo || words.order == .causal
+    guard words.topic.isEmpty && !isOrdered || !arguments.has("--to") else {
       throw table.failure("--to cannot be combined with --topic or --order, which apply only to broadcasts")
     }
-    guard isPlain || !arguments.has("--count") else {
-      throw table.failure("--count cannot be combined with --topic or --order")
+    guard words.topic.isEmpty || !arguments.has("--count") else {
+      throw table.failure("--count cannot be combined with --topic")
     }
     if arguments.has("--urgent") {
       words.isUrgent = true

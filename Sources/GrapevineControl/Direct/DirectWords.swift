@@ -15,13 +15,14 @@ package struct DirectWords: Equatable {
   package var time: Duration?
   /// The topic of a message to all; none when it is empty.
   package var topic = ""
-  /// The order of a message to all.
-  package var order = MessageOrder.unordered
+  /// The order of a message to all; nil for the agent's default, which is `fifo`.
+  package var order: MessageOrder?
   /// Whether a message to all overtakes queued messages.
   package var isUrgent = false
 
   package static let sendUsage = "send MEMBER LENGTH"
-  package static let broadcastUsage = "broadcast LENGTH [count=MS | topic=NAME order=fifo|causal|urgent]"
+  package static let broadcastUsage =
+    "broadcast LENGTH [count=MS | topic=NAME] [order=fifo|causal|none|urgent]"
   package static let askUsage = "ask LENGTH [within=MS] [tag=KEY=VALUE | to=MEMBER...]"
   /// The longest timeout, in milliseconds: a day, as for questions.
   private static let longest: UInt64 = 86_400_000
@@ -53,8 +54,8 @@ package struct DirectWords: Equatable {
       default: throw Self.unknown(word.name, Self.broadcastUsage)
       }
     }
-    guard time == nil || topic.isEmpty && order == .unordered && !isUrgent else {
-      throw ControlFailure("count cannot be combined with a topic or an order")
+    guard time == nil || topic.isEmpty && !isUrgent else {
+      throw ControlFailure("count cannot be combined with a topic or with order=urgent")
     }
   }
 
@@ -120,7 +121,7 @@ package struct DirectWords: Equatable {
       line += word(name == "ask" ? "within" : "count", "\(time.asNanoseconds / 1_000_000)")
     }
     if !topic.isEmpty { line += word("topic", topic) }
-    if order != .unordered { line += word("order", order == .fifo ? "fifo" : "causal") }
+    if let order { line += word("order", order == .unordered ? "none" : order == .fifo ? "fifo" : "causal") }
     if isUrgent { line += word("order", "urgent") }
     if let tag { line += word("tag", "\(tag.key)=\(tag.value)") }
     for member in members { line += word("to", member) }

@@ -180,10 +180,6 @@ extension GossipNode {
   /// Waits until the tap has the messages that are staged now.
   package nonisolated(nonsending) func fillTap() async throws {
     guard outbox.hasOrdered.exchange(false, ordering: .relaxed) else { return }
-    // The next batch has the last of them, and is complete when another one begins.
-    guard let end: Int = await withClient({ $0.takeStaged() ? nil : $0.stagedBatches + 2 }) else { return }
-    try await retry {
-      $0.takeStaged() || $0.stagedBatches >= end ? .done(()) : .mustWait(since: $0.room.epoch)
-    }
+    try await flushStage()
   }
 }
