@@ -18,10 +18,10 @@ private struct NoTag: GossipMessage { static let tag = "" }
 
 @Suite("Coding: typed messages")
 struct CodingEnvelopeTests {
-  @Test("a message is its tag's length, its tag and its value")
+  @Test("a message is its tag's length, its tag, its scope and its value")
   func layout() throws {
     let message = try MessageEnvelope.encode(Commit(key: "a", value: [1]))
-    #expect(message == unhex("06 436f6d6d6974 a2 63 6b6579 6161 65 76616c7565 4101"))
+    #expect(message == unhex("06 436f6d6d6974 d9d9f7 a2 63 6b6579 6161 65 76616c7565 4101"))
     #expect(try MessageEnvelope.decode(Commit.self, from: message) == Commit(key: "a", value: [1]))
     let parts = try #require(MessageEnvelope.split(message))
     #expect(parts.tag == "Commit" && parts.body == message[7...])

@@ -11,6 +11,9 @@ struct DirectInboxTests {
     case reads, claimsType, releasesType
   }
 
+  struct First: GossipMessage { static let tag = "a" }
+  struct Second: GossipMessage { static let tag = "b" }
+
   private static func message(_ number: UInt8, tag: String = "a") -> DirectMessage {
     DirectMessage(
       sender: StableID(1), run: MemberID(1), payload: [1] + tag.utf8 + [number], isTagged: true)
@@ -27,9 +30,9 @@ struct DirectInboxTests {
     let inbox = DirectInbox()
     let queues = inbox.messages
     queues.general.addReader()
-    let full = interruption == .releasesType ? queues.claim("a") : queues.general
+    let full = interruption == .releasesType ? queues.claim(.of(First.self)) : queues.general
     while !full.isFull { queues.push(Self.message(0)) }
-    _ = queues.claim("b")
+    _ = queues.claim(.of(Second.self))
 
     // The message of the other type lets the reader act between the two messages that must stay in order.
     let reader = Mutex(full)
@@ -40,7 +43,7 @@ struct DirectInboxTests {
       reader.withLock { queue in
         switch interruption {
         case .reads: break
-        case .claimsType: queue = queues.claim("a")
+        case .claimsType: queue = queues.claim(.of(First.self))
         case .releasesType:
           queues.release(full)
           queue = queues.general
@@ -60,7 +63,7 @@ struct DirectInboxTests {
   @Test("a question bypasses no earlier one that the full queue of an ended reader has refused")
   func inline() {
     let queues = DirectMailboxes<DirectMessage>()
-    let full = queues.claim("a")
+    let full = queues.claim(.of(First.self))
     while !full.isFull { queues.push(Self.message(0)) }
     Self.message(1).payload.withUnsafeBytes { payload in
       #expect(!queues.admits(payload, isTagged: true))

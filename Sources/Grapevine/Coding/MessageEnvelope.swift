@@ -5,7 +5,7 @@
 //
 //   offset 0     length of the tag in bytes, 1 to 255
 //   offset 1     the tag, UTF-8
-//   then         the value as one CBOR document, to the end
+//   then         the value as one CBOR document, to the end; see `TypeScope` for the CBOR tag around it
 //
 // The tag is compared bytewise. It is part of the protocol between programs: a type that is renamed keeps its
 // messages readable by stating its old tag.
@@ -20,8 +20,11 @@ import Synchronization
 public protocol GossipMessage: MessageContent, Codable {
   /// The name that identifies this type on the wire: 1 to 255 bytes of UTF-8, the same on every member.
   ///
-  /// The default is the type's unqualified name. Declare the tag explicitly to stay compatible when you
-  /// rename the type, or to distinguish two types with the same name.
+  /// The default is the type's unqualified name. Messages with a default tag also identify the enclosing types,
+  /// so a reader of `User.Deleted` does not receive `Cart.Deleted`. Modules are ignored.
+  ///
+  /// Declare the tag explicitly to stay compatible when you rename the type, or move it into another type.
+  /// Only the tag is then compared.
   static var tag: String { get }
 }
 
@@ -30,13 +33,12 @@ extension GossipMessage {
   public static var tag: String { DefaultTags.tag(of: Self.self) }
 }
 
-/// The names of the types that have been asked for theirs: the runtime takes half a microsecond to spell one,
-/// which is as long as to encode a small message. Bounded by the number of message types in the program.
+/// The types that have been asked for their default tags. Bounded by the number of message types in the program.
 enum DefaultTags {
   private static let known = Mutex<[ObjectIdentifier: String]>([:])
 
-  /// Returns nil for a type that states its tag, or was never asked for it.
-  static func derived(for type: Any.Type) -> String? { known.withLock { $0[ObjectIdentifier(type)] } }
+  /// Returns false for a type that declares its tag, or was never asked for it.
+  static func isUsed(by type: Any.Type) -> Bool { known.withLock { $0[ObjectIdentifier(type)] != nil } }
 
   static func tag(of type: any GossipMessage.Type) -> String {
     known.withLock { known in
@@ -57,28 +59,26 @@ public enum MessageEnvelope {
   ///
   /// - Throws: `CodingFailure` when the tag's length is not allowed or the value cannot be encoded.
   public static func encode<Message: GossipMessage>(_ message: Message) throws(CodingFailure) -> [UInt8] {
+    let label: TypeLabel = TypeLabel.of(Message.self)
+    guard let header = label.header else { throw CodingFailure(.tagLength(found: label.tag.count)) }
     var bytes: [UInt8] = []
     bytes.reserveCapacity(128)
-    var tag: String = Message.tag
-    guard let length = UInt8(exactly: tag.utf8.count), length > 0 else {
-      throw CodingFailure(.tagLength(found: tag.utf8.count))
-    }
-    bytes.append(length)
-    tag.withUTF8 { bytes.append(contentsOf: $0) }
+    bytes.append(contentsOf: header)
     try BinaryCoding.encode(message, appendingTo: &bytes)
     return bytes
   }
 
   /// Decodes a message if it is of this type.
   ///
-  /// - Returns: nil when `bytes` carry another tag or are no typed message.
+  /// - Returns: nil when `bytes` are a message of another type, or no typed message.
   /// - Throws: `CodingFailure` when the tag is this type's and the body does not fit it. Offsets count from
   ///   the start of the body.
   public static func decode<Message: GossipMessage>(
     _ type: Message.Type, from bytes: [UInt8]
   ) throws(CodingFailure) -> Message? {
-    guard let body = body(of: bytes, tagged: Message.tag) else { return nil }
-    return try BinaryCoding.decode(type, from: body)
+    let label: TypeLabel = TypeLabel.of(type)
+    guard bytes.withUnsafeBytes(label.matches) else { return nil }
+    return try BinaryCoding.decode(type, from: bytes.dropFirst(1 + label.tag.count))
   }
 
   /// Splits a message into its tag and its body, without decoding the body.

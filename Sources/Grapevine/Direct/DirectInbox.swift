@@ -30,9 +30,9 @@ final class DirectInbox {
   }
 
   let messages = DirectMailboxes<DirectMessage>()
-  let questions = DirectMailboxes<MemberQuestion>()
+  let questions = DirectMailboxes<MemberQuestion>(dropsOldest: true)
   /// Questions of agents to this one, if it is one.
-  let inquiries = DirectMailboxes<MemberQuestion>()
+  let inquiries = DirectMailboxes<MemberQuestion>(dropsOldest: true)
   /// The node's actor system, if it has one.
   @exclusivity(unchecked) var host: (any ActorHost)?
   /// Answers questions on the node's thread, and the questions that it has not seen yet.
@@ -49,7 +49,7 @@ final class DirectInbox {
   private var isFinished = false
   /// Questions that are answered or expired, and still open in the core.
   @exclusivity(unchecked) var endedAsks: [UInt64] = []
-  /// Messages and questions dropped because the application has never read any.
+  /// Questions dropped because the application has never read any.
   var unread: UInt64 { messages.unreadCount &+ questions.unreadCount &+ inquiries.unreadCount }
 
   /// The next deadline of a question, a count of receipts, or a call of an actor.
@@ -105,6 +105,7 @@ final class DirectInbox {
     var kept: [Int] = []
     for index in 0..<effects.direct.count where !handOut(index, of: effects.direct) { kept.append(index) }
     effects.removeDirect(except: kept)
+    if effects.hasRoomForDirect == nil { effects.hasRoomForDirect = messages.hasRoom }
     if !kept.isEmpty {
       messages.reopen()
       questions.reopen()

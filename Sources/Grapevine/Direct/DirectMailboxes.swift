@@ -2,10 +2,10 @@
 
 import Synchronization
 
-/// Routes elements to their readers by tag. The node's thread pushes; any thread reads.
+/// Routes elements to their readers by type. The node's thread pushes; any thread reads.
 final class DirectMailboxes<Element: DirectContent & Sendable>: Sendable {
   private struct Claim {
-    let tag: [UInt8]
+    let label: TypeLabel
     let mailbox: Mailbox<Element>
   }
 
@@ -26,10 +26,19 @@ final class DirectMailboxes<Element: DirectContent & Sendable>: Sendable {
   let general = DirectMailboxes.makeMailbox()
   private let state = Mutex(State())
   private let dropped = Atomic<UInt64>(0)
+  private let dropsOldest: Bool
 
-  /// Creates a queue. Chosen here: 1,024 elements, and as many bytes as a queue of typed broadcasts.
+  /// Creates the queues.
+  ///
+  /// - Parameter dropsOldest: Whether a full queue without a reader drops its oldest elements. That suits requests, whose
+  ///   senders notice a missing reply. Otherwise the caller must stop adding elements unless `hasRoom` is true.
+  init(dropsOldest: Bool = false) { self.dropsOldest = dropsOldest }
+
+  /// The size of each queue. Chosen here: as many bytes as a queue of typed broadcasts.
+  private static var limit: (count: Int, bytes: Int) { (1_024, 64 << 20) }
+
   private static func makeMailbox() -> Mailbox<Element> {
-    Mailbox(limit: 1_024, weightLimit: 64 << 20) { $0.payload.count }
+    Mailbox(limit: limit.count, weightLimit: limit.bytes) { $0.payload.count }
   }
 
   /// The number of elements that were dropped because nothing read them.
@@ -39,6 +48,11 @@ final class DirectMailboxes<Element: DirectContent & Sendable>: Sendable {
   func setOnRoom(_ onRoom: @escaping @Sendable () -> Void) {
     state.withLock { $0.onRoom = onRoom }
     general.setOnRoom(onRoom)
+  }
+
+  /// Returns whether the queue for a payload is below its limits, whether or not it has a reader.
+  func hasRoom(for payload: UnsafeRawBufferPointer, isTagged: Bool) -> Bool {
+    state.withLock { !mailbox(for: payload, isTagged: isTagged, in: $0).isAtLimit }
   }
 
   /// Returns whether the queue for a payload accepts it. A queue that has refused a payload refuses all until `reopen`.
@@ -68,32 +82,34 @@ final class DirectMailboxes<Element: DirectContent & Sendable>: Sendable {
     let mailbox = element.payload.withUnsafeBytes {
       self.mailbox(for: $0, isTagged: element.isTagged, in: state)
     }
-    let count = (mailbox.push(element) == nil ? 0 : 1) + mailbox.dropExcessWeight()
+    var count: Int = mailbox.push(element) == nil ? 0 : 1
+    if dropsOldest {
+      count += mailbox.dropOldest { $0.count > Self.limit.count || $0.weight > Self.limit.bytes }.count
+    }
     if count > 0 { dropped.wrappingAdd(UInt64(count), ordering: .relaxed) }
   }
 
   private func mailbox(for payload: UnsafeRawBufferPointer, isTagged: Bool, in state: State) -> Mailbox<
     Element
   > {
-    guard isTagged, let length = payload.first else { return general }
-    let tag = payload.dropFirst().prefix(Int(length))
-    return state.claims.first { $0.tag.elementsEqual(tag) }?.mailbox ?? general
+    guard isTagged else { return general }
+    return state.claims.first { $0.label.matches(payload) }?.mailbox ?? general
   }
 
-  /// Adds a reader of a tag, and returns its queue. Unread elements of the tag move there.
-  func claim(_ tag: String) -> Mailbox<Element> {
+  /// Adds a reader of a type, and returns its queue. Unread elements of the type move there.
+  func claim(_ label: TypeLabel) -> Mailbox<Element> {
     state.withLock { state in
       let mailbox =
-        state.claims.first { $0.tag.elementsEqual(tag.utf8) }?.mailbox ?? addClaim(tag, to: &state)
+        state.claims.first { $0.label.header == label.header }?.mailbox ?? addClaim(label, to: &state)
       mailbox.addReader()
       return mailbox
     }
   }
 
-  private func addClaim(_ tag: String, to state: inout State) -> Mailbox<Element> {
+  private func addClaim(_ label: TypeLabel, to state: inout State) -> Mailbox<Element> {
     let mailbox = Self.makeMailbox()
     if let onRoom = state.onRoom { mailbox.setOnRoom(onRoom) }
-    state.claims.append(Claim(tag: Array(tag.utf8), mailbox: mailbox))
+    state.claims.append(Claim(label: label, mailbox: mailbox))
     state.handOver(from: general, to: mailbox)
     if state.isFinished {
       mailbox.finish()
@@ -103,7 +119,7 @@ final class DirectMailboxes<Element: DirectContent & Sendable>: Sendable {
     return mailbox
   }
 
-  /// Removes a reader of a tag. The elements that the last one leaves move to the general queue.
+  /// Removes a reader of a type. The elements that the last one leaves move to the general queue.
   func release(_ mailbox: Mailbox<Element>) {
     state.withLock { state in
       mailbox.removeReader()

@@ -66,7 +66,7 @@ public struct MemberQuestion: DirectContent, Sendable {
     async throws
   {
     guard let node = node.node else { throw DirectError.notConnected }
-    let message = try node.encode(content)
+    let message: EncodedMessage = try content.encodedMessage()
     try await node.sendConfirmed { try $0.answer(call, with: message, truncation: truncation) }
   }
 }
@@ -113,8 +113,9 @@ public struct MemberAnswers: AsyncSequence, Sendable {
 /// Incoming direct messages or requests, in order of arrival. Each element goes to one reader.
 ///
 /// If 1,024 elements or 64 MiB are waiting to be read, the node stops acknowledging new elements, which
-/// applies back pressure to the senders. Before the first reader exists, the node drops the oldest elements
-/// instead, and counts them in `GossipNode.Statistics.unread`.
+/// applies back pressure to the senders: `send` throws `timedOut` unless you read in time. Requests are an
+/// exception while there is no reader. The node then drops the oldest requests, and counts them in
+/// `GossipNode.Statistics.unread`.
 public struct DirectSequence<Element: Sendable>: AsyncSequence, Sendable {
   let mailbox: Mailbox<Element>
 

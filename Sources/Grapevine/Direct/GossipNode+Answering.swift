@@ -44,7 +44,7 @@ extension GossipNode {
   ) async {
     guard !client.hasLeft else { return }
     let (ended, end) = AsyncStream<Never>.makeStream()
-    let responder: Responder = Responder(end: end) { [unowned self] in try encode(handler($0)) }
+    let responder: Responder = Responder(end: end) { try handler($0).encodedMessage() }
     exchange(&client.directInbox.responder, with: responder)?.end.finish()
     let waiting: Mailbox<MemberQuestion> = client.directInbox.questions.general
     while let question = waiting.take() { client.directInbox.forResponder.append(question) }
@@ -74,7 +74,7 @@ extension GossipNode {
             for await element in questions {
               workers.begin(question(element).call, by: worker)
               do {
-                question(element).answerSoon(try await self.encode(handler(element)))
+                question(element).answerSoon(try await handler(element).encodedMessage())
               } catch {
                 if !Task.isCancelled { client.didFailToAnswer(error) }
               }

@@ -97,7 +97,7 @@ private protocol TypedReading<Element>: AnyObject, Sendable {
   nonisolated(nonsending) func next() async -> Element?
 }
 
-/// Claims a tag as long as it lives.
+/// Claims a type as long as it lives.
 private final class TypedReader<Raw: DirectContent & Sendable, Value: GossipMessage, Element: Sendable>:
   TypedReading
 {
@@ -112,8 +112,7 @@ private final class TypedReader<Raw: DirectContent & Sendable, Value: GossipMess
     wrap: @escaping @Sendable (Raw, Value) -> Element
   ) {
     (self.mailboxes, self.inbox, self.sender, self.wrap) = (mailboxes, inbox, sender, wrap)
-    mailbox = mailboxes.claim(Value.tag)
-    inbox.types.didUse(Value.self)
+    mailbox = mailboxes.claim(TypeLabel.of(Value.self))
   }
 
   deinit { mailboxes.release(mailbox) }

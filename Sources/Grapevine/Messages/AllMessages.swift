@@ -23,7 +23,7 @@ extension GossipNode {
   /// Copies of all messages that a node delivers, in delivery order.
   ///
   /// If you fall 4,096 messages behind, the node waits for you, as it does for a reader of
-  /// ``GossipNode/messages``.
+  /// ``GossipNode/messages``. If you read nothing for 4 s, it stops waiting, and queues up to 32 MiB.
   public struct AllMessages: AsyncSequence, Sendable {
     /// A message that owns a copy of its payload.
     public typealias Element = TopicMessages.Element

@@ -25,7 +25,7 @@ final class DeliveryBatch: @unchecked Sendable {
   @exclusivity(unchecked) var claimed: [Int] = []
   /// Whether a reader of `allMessages` has copies of the messages.
   @exclusivity(unchecked) var isCopied = false
-  /// Whether it has copies of messages that had no reader. No observer shares it, so it may grow until it is read.
+  /// Whether it has copies of messages that wait for a reader. No observer shares it, so it may grow until it is read.
   @exclusivity(unchecked) private var isCollection: Bool = false
   /// How far readers are. It has an address of its own, so that a reader reaches it without counting references to the batch.
   let progress = UnsafeMutablePointer<ReadingProgress>.allocate(capacity: 1)
@@ -89,24 +89,24 @@ final class DeliveryBatch: @unchecked Sendable {
   }
 }
 
-// Collecting messages for a reader that begins later.
+// Collecting messages for a reader that is late or stalled.
 extension DeliveryBatch {
-  /// The messages from which a batch deserves its place in the mailbox. Chosen here: eight such batches have a few thousand.
-  private static var enough: Int { 1_024 }
-
   /// The number of unread messages that no reader of a tag or topic has claimed.
   var unclaimedCount: Int {
     let first: Int = buffer.count - unreadCount
     return buffer.count - first - claimed.count { $0 >= first }
   }
 
-  /// Whether a new batch has too few messages for a place. Large messages that a reader has had are not worth their memory.
+  /// Whether a new batch is worth copying, because its unclaimed messages fill less than half of it. Large messages that a
+  /// reader has had stay in their own batches, which are dropped sooner.
   var isSparse: Bool {
-    (1..<Self.enough).contains(buffer.count - claimed.count) && (!isCopied || buffer.larges.isEmpty)
+    let unclaimed: Int = buffer.count - claimed.count
+    return unclaimed > 0 && 2 * buffer.fill * Double(unclaimed) < Double(buffer.count)
+      && (!isCopied || buffer.larges.isEmpty)
   }
 
   func canCollect(_ later: DeliveryBatch) -> Bool {
-    isCollection && isCopied == later.isCopied && unreadCount == buffer.count && buffer.count < Self.enough
+    isCollection && isCopied == later.isCopied && unreadCount == buffer.count
       && buffer.hasRoom(forAllOf: later.buffer)
   }
 

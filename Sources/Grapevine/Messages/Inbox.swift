@@ -25,16 +25,20 @@ final class Inbox: Sendable {
     var abandoned: [MessageID] = []
   }
 
-  /// The most batches that are queued for readers. Chosen here: 8 x 8,192 messages or 8 MiB ride out a busy
+  /// The queued batches from which the node waits for a reader. Chosen here: 8 x 8,192 messages or 8 MiB ride out a busy
   /// reader.
   private static var batchLimit: Int { 8 }
+  /// The bytes that are queued for each late or stalled loop. Chosen here: as much as for a reader of an agent.
+  static var defaultByteLimit: Int { 32 << 20 }
   /// Claims that ended and keep their unread messages. Chosen here: more kinds than a program restarts at once.
   private static var leftLimit: Int { 16 }
 
   /// Dropped messages that are remembered for the next run: 2 MiB, or seconds of heavy traffic during a shutdown.
   private static var abandonedLimit: Int { 131_072 }
 
-  let mailbox = Mailbox<DeliveryBatch>(limit: Inbox.batchLimit)
+  let mailbox = Mailbox<DeliveryBatch>(limit: Inbox.batchLimit) { $0.buffer.usedBytes }
+  /// The size to which a full queue grows while the node does not wait for its reader. Beyond it, messages are dropped.
+  private let byteLimit: Int
   /// The context in which the node's messages and tuples are decoded.
   let coding: CodingContext = CodingContext()
   private let state = Mutex(State())
@@ -45,7 +49,9 @@ final class Inbox: Sendable {
   let totals: ClaimTotals = ClaimTotals()
   let types: MessageTypes
 
-  init(notices: Feed<Notice>? = nil) { types = MessageTypes(notices: notices) }
+  init(notices: Feed<Notice>? = nil, byteLimit: Int = Inbox.defaultByteLimit) {
+    (types, self.byteLimit) = (MessageTypes(notices: notices), byteLimit)
+  }
 
   /// Messages dropped because the application has never read any.
   var unreadCount: UInt64 { unreadMessages.load(ordering: .relaxed) }
@@ -64,6 +70,11 @@ final class Inbox: Sendable {
 
   /// Whether the node must not deliver for now.
   var isFull: Bool { totals.isAnyFull || mailbox.isFull }
+
+  /// Whether a stalled reader would miss the next message.
+  var isOverflowing: Bool { totals.isAnyOverflowing || isMailboxOverflowing }
+
+  private var isMailboxOverflowing: Bool { mailbox.isFull && mailbox.load.weight >= byteLimit }
 
   /// Whether readers have received all messages; they may still be handling the last one.
   var isEmpty: Bool {
@@ -125,52 +136,65 @@ extension Inbox {
   func deliver(_ batch: consuming DeliveryBatch, missed: inout MissedMessages?) {
     var carried: DeliveryBatch? = consume batch
     var calls: [HandlerCall] = []
-    var displaced = state.withLock { state -> DeliveryBatch? in
-      guard let batch = carried.take() else { return nil }
+    var released: [DeliveryBatch] = []
+    state.withLock { state in
+      guard let batch = carried else { return }
       if !state.abandoned.isEmpty, isRead { state.abandoned = [] }
       if state.claims.count > 0 {
         let isShared: Bool = Self.give(
           batch, to: state.claims, besidesMailbox: mailbox.wasRead, missed: &missed, calls: &calls)
         state.hasShared = state.hasShared || isShared
-        guard batch.claimed.count < batch.buffer.count else { return batch }
+        guard batch.claimed.count < batch.buffer.count else { return }
       }
-      if missed != nil, mailbox.isFull {
-        batch.forEachUnread { missed?.note($0) }
-        return batch
+      if missed != nil, isMailboxOverflowing { return batch.forEachUnread { missed?.note($0) } }
+      let isRead: Bool = mailbox.isRead
+      if !isRead || missed != nil && mailbox.isFull, batch.isSparse {
+        released = collect(batch, &state)
+      } else if let queued = carried.take() {
+        released = push(queued, &state)
       }
-      var queued: DeliveryBatch? = batch
-      mailbox.unlessRead { if batch.isSparse { queued = Self.collect(batch, &state) } }
-      if queued !== batch { carried = batch }
-      guard let queued else { return nil }
-      state.open.append(queued)
-      guard let displaced = mailbox.push(queued) else { return nil }
-      state.open.removeAll { $0 === displaced }
-      if isAwaited(displaced) {
-        let count = UInt64(displaced.unclaimedCount)
-        unreadMessages.wrappingAdd(count, ordering: .relaxed)
-        if !displaced.isCopied { state.dropped += count }
-        if state.claims.count == 0, state.hadClaims || mailbox.wasRead,
-          state.abandoned.count < Self.abandonedLimit
-        {
-          displaced.forEachUnread { if $0.level == .reliable { state.abandoned.append($0.id) } }
-        }
+      if !isRead {
+        released += mailbox.dropOldest { $0.count > Self.batchLimit && $0.weight >= byteLimit }
       }
-      return displaced
+      for dropped in released { didDrop(dropped, &state) }
     }
     // Outside of the lock: a handler may begin or end a claim.
     for call in consume calls { call.run() }
-    recycle(&displaced)
+    while let dropped = released.popLast() { recycle(consume dropped) }
     recycle(&carried)
   }
 
-  /// Copies the messages that wait for a later reader, so that the mailbox keeps as much of a trickle as of a flood.
-  ///
-  /// - Returns: A new batch with the copies; nil when the last batch had room.
-  private static func collect(_ batch: DeliveryBatch, _ state: inout State) -> DeliveryBatch? {
-    let last: DeliveryBatch? = state.open.last.flatMap { $0.canCollect(batch) ? $0 : nil }
-    let collection: DeliveryBatch = last ?? state.spare.popLast() ?? DeliveryBatch()
+  /// Queues a batch, or returns it if the mailbox has ended.
+  private func push(_ batch: consuming DeliveryBatch, _ state: inout State) -> [DeliveryBatch] {
+    state.open.append(copy batch)
+    return mailbox.push(batch).map { [$0] } ?? []
+  }
+
+  /// Queues copies of messages in shared batches, so that a trickle needs no more memory than a flood; see `push`.
+  private func collect(_ batch: DeliveryBatch, _ state: inout State) -> [DeliveryBatch] {
+    let isCollected: Bool = mailbox.extendNewest { newest in
+      guard newest.canCollect(batch) else { return false }
+      newest.collect(batch)
+      return true
+    }
+    guard !isCollected else { return [] }
+    let collection: DeliveryBatch = state.spare.popLast() ?? DeliveryBatch()
     collection.collect(batch)
-    return last == nil ? collection : nil
+    return push(collection, &state)
+  }
+
+  /// Counts the messages of a batch that no reader of the mailbox will receive.
+  private func didDrop(_ batch: DeliveryBatch, _ state: inout State) {
+    state.open.removeAll { $0 === batch }
+    guard isAwaited(batch) else { return }
+    let count = UInt64(batch.unclaimedCount)
+    unreadMessages.wrappingAdd(count, ordering: .relaxed)
+    if !batch.isCopied { state.dropped += count }
+    if state.claims.count == 0, state.hadClaims || mailbox.wasRead,
+      state.abandoned.count < Self.abandonedLimit
+    {
+      batch.forEachUnread { if $0.level == .reliable { state.abandoned.append($0.id) } }
+    }
   }
 
   /// Whether a batch's unread messages count as unread. They do not in a program that reads `allMessages` alone.
@@ -280,11 +304,12 @@ extension Inbox {
     return state.withLock { state in
       let left: Int? = state.left.firstIndex { $0.claim == claim && !claim.isForAll }
       let queue: ClaimQueue =
-        left.map { state.left.remove(at: $0) } ?? ClaimQueue(claim, totals: totals, handler: handler)
+        left.map { state.left.remove(at: $0) }
+        ?? ClaimQueue(claim, totals: totals, byteLimit: byteLimit, handler: handler)
       if claim.isForAll, claim.includesLosses, case let count = exchange(&state.dropped, with: 0), count > 0 {
         queue.append(GossipNode.MessageLoss(reason: .unread, count: count))
       }
-      mailbox.withUnreadElements { $0.move(to: queue) }
+      moveUnread(to: queue, &state)
       state.claims.insert(queue)
       state.hadClaims = true
       if claim.includesLosses { state.lossReaders[ObjectIdentifier(queue)] = queue }
@@ -292,6 +317,18 @@ extension Inbox {
       queue.setRead(true)
       if state.isFinished { queue.finish() }
       return queue
+    }
+  }
+
+  /// Gives a new claim its messages from the mailbox, and frees the batches that have no others.
+  private func moveUnread(to queue: ClaimQueue, _ state: inout State) {
+    // The subscription of a scoped claim is new.
+    guard queue.claim.isForAll || !queue.claim.isScoped else { return }
+    mailbox.filterUnread { batch in
+      batch.move(to: queue)
+      if batch.unclaimedCount > 0 { return true }
+      state.open.removeAll { $0 === batch }
+      return false
     }
   }
 
@@ -327,8 +364,6 @@ extension DeliveryBatch {
       isCopied = true
       return
     }
-    // The subscription of a scoped claim is new.
-    guard !queue.claim.isScoped else { return }
     let taken: Set<Int> = Set(claimed)
     for index in unread where !taken.contains(index) && queue.claim.covers(MessageLabel(index, of: buffer)) {
       queue.append(index..<index + 1, of: buffer, missed: &missed)

@@ -2,8 +2,8 @@
 //
 // The node's thread appends whole batches. A task removes one when it has read the previous one, and is woken
 // only when it waits. The queue is bounded: when it is full, the node stops receiving and its neighbours
-// wait, so nothing is dropped silently. The oldest elements are dropped only before the first reader exists,
-// so that a node without one still serves the cluster.
+// wait, so nothing is dropped silently. A queue without a reader never makes the node wait, so that
+// the node still serves the cluster. Its producer must drop or refuse elements instead.
 
 import GrapevineTransport
 import Synchronization
@@ -47,6 +47,12 @@ final class Mailbox<Element: Sendable>: Sendable {
     state.withLock { isFull($0) && $0.readers > 0 }
   }
 
+  /// Whether the queue has reached a limit, whether or not it has a reader.
+  var isAtLimit: Bool { state.withLock { isFull($0) } }
+
+  /// The number of queued elements, and their total weight.
+  var load: (count: Int, weight: Int) { state.withLock { ($0.queue.count, $0.weight) } }
+
   private func isFull(_ state: borrowing State) -> Bool {
     state.queue.count >= limit || state.weight >= weightLimit
   }
@@ -58,35 +64,46 @@ final class Mailbox<Element: Sendable>: Sendable {
 
   /// Appends an element, and keeps no reference to it: its reader may be its only holder at once.
   ///
-  /// - Returns: The oldest element if it was dropped to make room, because there is no reader.
+  /// - Returns: The element if the queue has ended.
   func push(_ element: consuming Element) -> Element? {
     var continuation: UnsafeContinuation<Element?, Never>?
-    var displaced: Element?
+    var refused: Element?
     var carried: Element? = consume element
     state.withLock { state in
       guard !state.isFinished else {
-        displaced = carried.take()
+        refused = carried.take()
         return
       }
       continuation = state.waiters.takeFirst()
       guard continuation == nil else { return }
-      if state.readers == 0 && state.queue.count >= limit { displaced = pop(&state) }
       guard let element = carried.take() else { return }
       state.weight += weigh(element)
       state.queue.append(element)
     }
     continuation?.resume(returning: carried.take())
-    return displaced
+    return refused
   }
 
-  /// Drops the oldest elements while there is no reader and they weigh too much; the newest stays.
-  ///
-  /// - Returns: The number of elements dropped.
-  func dropExcessWeight() -> Int {
+  /// Removes and returns the oldest elements while there is no reader and the load is excessive; the newest stays.
+  func dropOldest(while isExcessive: ((count: Int, weight: Int)) -> Bool) -> [Element] {
     state.withLock { state in
-      let before = state.queue.count
-      while state.readers == 0, state.weight > weightLimit, state.queue.count > 1 { _ = pop(&state) }
-      return before - state.queue.count
+      var dropped: [Element] = []
+      while state.readers == 0, state.queue.count > 1, isExcessive((state.queue.count, state.weight)),
+        let element = pop(&state)
+      {
+        dropped.append(element)
+      }
+      return dropped
+    }
+  }
+
+  /// Lets `extend` add to the newest queued element, and returns its result. No reader receives the element meanwhile.
+  func extendNewest(_ extend: (Element) -> Bool) -> Bool {
+    state.withLock { state in
+      guard !state.isFinished, let newest = state.queue.waiting.last else { return false }
+      let before: Int = weigh(newest)
+      defer { state.weight += weigh(newest) - before }
+      return extend(newest)
     }
   }
 
@@ -117,16 +134,18 @@ final class Mailbox<Element: Sendable>: Sendable {
   /// The queued elements, oldest first.
   var waiting: [Element] { state.withLock { $0.queue.waiting } }
 
-  /// Calls `body` with each queued element, unless there is a reader, which may remove one at any time.
-  func withUnreadElements(_ body: (Element) -> Void) {
+  /// Keeps only the queued elements for which `body` returns true. It does nothing while there is a reader, which may remove
+  /// an element at any time.
+  func filterUnread(_ body: (Element) -> Bool) {
     state.withLock { state in
       guard state.readers == 0 else { return }
-      for element in state.queue.waiting { body(element) }
+      for _ in 0..<state.queue.count {
+        guard let element = pop(&state), body(element) else { continue }
+        state.weight += weigh(element)
+        state.queue.append(element)
+      }
     }
   }
-
-  /// Calls `body` unless there is a reader or the queue has ended. No reader begins meanwhile.
-  func unlessRead(_ body: () -> Void) { state.withLock { if $0.readers == 0, !$0.isFinished { body() } } }
 
   /// Whether there is a reader.
   var isRead: Bool { state.withLock { $0.readers > 0 } }

@@ -22,11 +22,13 @@ import GrapevineCore
 ///
 /// The router reads the next message only after the previous handler has returned.
 public struct MessageRouter: Sendable {
-  private typealias Handler = @Sendable ([UInt8], Message, CodingContext?) async throws -> Void
+  private struct Handler {
+    let scope: TypeScope
+    let run: @Sendable (ArraySlice<UInt8>, Message, CodingContext?) async throws -> Void
+  }
 
-  private var handlers: [String: Handler] = [:]
-  /// The types that are handled under their own tags.
-  private var types: [any GossipMessage.Type] = []
+  /// By tag. Types with the same name in different enclosing types share a tag.
+  private var handlers: [String: [Handler]] = [:]
   private var fallback: @Sendable (Message) async throws -> Void = { _ in }
 
   /// Creates a router that ignores every message.
@@ -43,12 +45,12 @@ public struct MessageRouter: Sendable {
     _ type: Value.Type, tag: String? = nil,
     _ handler: @escaping @Sendable (Value, Message) async throws -> Void
   ) {
-    if tag == nil { types.append(type) }
-    let tag = tag ?? type.tag
-    handlers[tag] = { bytes, message, coding in
-      guard let body = MessageEnvelope.body(of: bytes, tagged: tag) else { return }
+    let scope: TypeScope = tag == nil ? TypeLabel.of(type).scope : .unspecified
+    let decoding: Handler = Handler(scope: scope) { body, message, coding in
       try await handler(try BinaryCoding.decode(type, from: body, context: coding), message)
     }
+    let tag: String = tag ?? type.tag
+    handlers[tag] = handlers[tag, default: []].filter { $0.scope != scope } + [decoding]
   }
 
   /// Sets the handler for messages without a tag, and for tags that have no handler.
@@ -64,18 +66,18 @@ public struct MessageRouter: Sendable {
 
   private func route(_ message: Message, coding: CodingContext?) async throws {
     guard message.isTagged else { return try await fallback(message) }
-    let bytes = Array(message.payload)
-    guard let tag = MessageEnvelope.split(bytes)?.tag, let handler = handlers[tag] else {
-      return try await fallback(message)
-    }
-    try await handler(bytes, message, coding)
+    let scope: TypeScope = message.payload.withUnsafeBytes { TypeScope(message: $0) }
+    guard let (tag, body) = MessageEnvelope.split(Array(message.payload)), let candidates = handlers[tag],
+      let handler = candidates.last(where: { $0.scope == scope })
+        ?? candidates.last(where: { $0.scope.matches(scope) })
+    else { return try await fallback(message) }
+    try await handler.run(body, message, coding)
   }
 
   /// Dispatches messages until the sequence finishes or a handler throws.
   ///
   /// The router skips messages that cannot be decoded, and the node reports the notice `undecodable`.
   public func run(_ messages: Messages) async throws {
-    for type in types { messages.inbox.types.didUse(type) }
     for await message in messages {
       do {
         try await route(message, coding: messages.inbox.coding)

@@ -8,8 +8,8 @@ import GrapevineCore
 /// needs every message, use `GossipNode.allMessages`. The sequence finishes when the node leaves or is
 /// deallocated.
 ///
-/// A slow consumer applies back pressure to the node, and then to its neighbours. Before you create the first
-/// iterator, there is no back pressure, and the node buffers only the latest few thousand messages.
+/// A slow consumer applies back pressure to the node, and then to its neighbours. Without an iterator, or after your
+/// loop has read nothing for 4 s, there is no back pressure, and the node queues up to 32 MiB of messages.
 public struct Messages: AsyncSequence, Sendable {
   /// A broadcast message.
   public typealias Element = Message
@@ -57,7 +57,7 @@ public struct Messages: AsyncSequence, Sendable {
 
 /// The broadcasts of one type that a node receives, decoded.
 ///
-/// While an iterator exists, messages with this type's tag do not appear in `GossipNode.messages`. The node
+/// While an iterator exists, messages of this type do not appear in `GossipNode.messages`. The node
 /// skips messages that cannot be decoded, and reports the notice `undecodable`.
 public struct TypedMessages<Value: GossipMessage>: AsyncSequence, Sendable {
   /// A decoded message and its sender.
@@ -99,8 +99,9 @@ public struct TypedMessages<Value: GossipMessage>: AsyncSequence, Sendable {
 
     init(_ inbox: Inbox, _ topic: String?, _ subscription: LoopSubscription?) {
       (unconfirmed, self.subscription) = (subscription, subscription)
-      reading = ClaimedReading(inbox, Claim(tag: Array(Value.tag.utf8), topic: topic.map { Array($0.utf8) }))
-      inbox.types.didUse(Value.self)
+      let label: TypeLabel = TypeLabel.of(Value.self)
+      reading = ClaimedReading(
+        inbox, Claim(tag: label.tag, scope: label.scope, topic: topic.map { Array($0.utf8) }))
     }
 
     /// Returns the next message; nil at the end of the sequence or when the task is cancelled.

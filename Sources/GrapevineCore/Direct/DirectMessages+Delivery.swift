@@ -39,6 +39,12 @@ extension DirectMessages {
     var record = arrival.record
     guard effects.direct.hasRoom(for: payload.count, isAwaited: record.kind == .answer || record.isForActors)
     else { return false }
+    if record.kind == .message, !record.isForActors, let hasRoom = effects.hasRoomForDirect {
+      guard body?.withUnsafeBytes({ hasRoom($0, record.isTagged) }) ?? hasRoom(payload, record.isTagged)
+      else {
+        return false
+      }
+    }
     guard isWanted(record, now: now, counters: &counters) else { return true }
     if let question = arrival.question {
       record.call = calls.open(question, now: now, counters: &counters)

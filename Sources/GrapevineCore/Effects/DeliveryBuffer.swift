@@ -87,7 +87,7 @@ public struct DeliveryBuffer: ~Copyable {
   }
 
   /// The memory that the messages occupy, including their records and large payloads.
-  var usedBytes: Int { bytesUsed + largeBytes + count * MemoryLayout<Record>.stride }
+  package var usedBytes: Int { bytesUsed + largeBytes + count * MemoryLayout<Record>.stride }
 
   /// How full the buffer is: the greater share of its two limits, from 0 to 1.
   public var fill: Double {

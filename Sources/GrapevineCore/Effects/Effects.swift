@@ -13,6 +13,9 @@ public struct Effects: ~Copyable {
   public internal(set) var changes: ChangeBuffer
   /// Direct messages, questions and answers of other members, in order.
   public internal(set) var direct: DirectBuffer
+  /// Returns whether the driver can queue a direct message. The node confirms only messages that it can, so unread messages
+  /// are neither dropped nor fill `direct`, which requests and other types of messages need too. Nil accepts all.
+  package var hasRoomForDirect: ((_ payload: UnsafeRawBufferPointer, _ isTagged: Bool) -> Bool)?
   /// Outcomes of this node's direct messages and questions, in order.
   public internal(set) var outcomes: [DirectOutcome] = []
   /// Updates on large messages, in order.

@@ -93,7 +93,7 @@ struct DeliveriesTests {
   }
 
   @Test func `a full queue reports what it has dropped as one loss, behind what it has kept`() async throws {
-    let queue = ClaimQueue(Claim(includesLosses: true), totals: ClaimTotals())
+    let queue = ClaimQueue(Claim(includesLosses: true), totals: ClaimTotals(), byteLimit: 0)
     var buffer = DeliveryBuffer()
     var missed = Optional(MissedMessages())
     for sequence in 1...5_000 as ClosedRange<UInt64> {

@@ -9,7 +9,7 @@ import Testing
 struct KeptMessageTests {
   @Test("a batch that is pushed out of the queue is not reused while a program holds a message of it")
   func displaced() {
-    let inbox = Inbox()
+    let inbox = Inbox(byteLimit: 0)
     var missed: MissedMessages?
     let first = inbox.emptyBatch()
     let kept = Payload(batch: first, bytes: UnsafeRawBufferPointer(start: nil, count: 0))

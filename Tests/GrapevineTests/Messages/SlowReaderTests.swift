@@ -102,7 +102,7 @@ struct HeldReaderTests {
     // Until the end: without any reader, messages count as unread and not as missed.
     defer { withExtendedLifetime(stuck) {} }
     let events = await held.events()
-    let count = 30_000
+    let count = 50_000
     // On the node's thread, where other tests do not keep it from reading.
     let reading = Task(executorPreference: healthy.executor) {
       var received = 0

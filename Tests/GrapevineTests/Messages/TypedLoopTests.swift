@@ -1,29 +1,33 @@
-// Typed messages through deploys, under shared tags, and for loops that start late.
+// Typed messages through deploys, and for loops that start late.
 
 import Grapevine
 import Synchronization
 import TestSupport
 import Testing
 
+extension TypedLoopTests.OrderVersion { static var tag: String { "Order" } }
+
 @Suite(.timeLimit(.minutes(5)))
 struct TypedLoopTests {
+  /// Versions of one type. They cannot share a name here, so they share its tag.
+  protocol OrderVersion: GossipMessage {}
   enum Old {
     enum Speed: String, Codable { case slow }
-    struct Order: GossipMessage {
+    struct Order: OrderVersion {
       var id = 1
       var speed = Speed.slow
     }
   }
   enum WithOptional {
-    struct Order: GossipMessage {
+    struct Order: OrderVersion {
       var id = 1, speed = "slow"
       var note: String? = "a"
     }
   }
-  enum WithDefault { struct Order: GossipMessage { var id = 1, speed = "slow", priority = 0 } }
-  enum WithoutField { struct Order: GossipMessage { var id = 1 } }
-  enum WithNewName { struct Order: GossipMessage { var number = 1, speed = "slow" } }
-  enum WithNewCase { struct Order: GossipMessage { var id = 1, speed = "fast" } }
+  enum WithDefault { struct Order: OrderVersion { var id = 1, speed = "slow", priority = 0 } }
+  enum WithoutField { struct Order: OrderVersion { var id = 1 } }
+  enum WithNewName { struct Order: OrderVersion { var number = 1, speed = "slow" } }
+  enum WithNewCase { struct Order: OrderVersion { var id = 1, speed = "fast" } }
   struct Purchase: GossipMessage {
     static let tag = "Order"
     var id = 1, speed = "slow"
@@ -44,7 +48,7 @@ struct TypedLoopTests {
     for (node, feed) in zip(nodes, feeds) {
       await node.leave()
       found.append(
-        await feed.reduce(into: []) { if [.undecodable, .tagShared].contains($1.kind) { $0.append($1) } })
+        await feed.reduce(into: []) { if $1.kind == .undecodable { $0.append($1) } })
     }
     return found
   }
@@ -86,18 +90,6 @@ struct TypedLoopTests {
       notices[1][0].name == "Order" && notices[1][0].member == run && "\(notices[1][0])".contains("priority"))
   }
 
-  @Test func `two types under one derived tag are reported once, and a stated tag is not`() async throws {
-    let notices = try await withPair { first, second in
-      for node in [first, second] { _ = node.messages(of: Old.Order.self).makeAsyncIterator() }
-      for _ in 0..<3 {
-        try await first.broadcast(WithOptional.Order())
-        try await second.broadcast(Purchase())
-      }
-    }
-    try #require(notices.map { $0.map(\.kind) } == [[.tagShared], []])
-    #expect(["Old.Order", "WithOptional.Order"].allSatisfy("\(notices[0][0])".contains))
-  }
-
   @Test(arguments: [false, true]) func `a late loop gets a trickle whole beside another loop`(hasCopies: Bool)
     async throws
   {
@@ -119,8 +111,9 @@ struct TypedLoopTests {
   @Test func `late deliveries begin with a loss for all that was not kept`() async throws {
     _ = try await withPair { sender, reader in
       var marks = reader.messages(of: Mark.self).makeAsyncIterator()
-      for id in 1...20_000 {
-        try await sender.broadcast("\(id)", order: .fifo)
+      let padding = String(repeating: " ", count: 20_000)
+      for id in 1...2_000 {
+        try await sender.broadcast("\(id)" + padding, order: .fifo)
         guard id % 100 == 0 else { continue }
         try await sender.broadcast(Mark(), order: .fifo)
         _ = await marks.next()
@@ -133,17 +126,18 @@ struct TypedLoopTests {
         return
       }
       let lost = await reader.statistics.unread
-      #expect(loss.reason == .unread && loss.count == lost && first.text == "\(lost + 1)" && lost < 16_000)
+      #expect(loss.reason == .unread && loss.count == lost && first.text == "\(lost + 1)" + padding)
+      #expect((30 << 20...33 << 20).contains((2_000 - lost) * 20_000))
     }
   }
 
-  @Test func `a direct message that ends within its tag is counted and skipped`() async throws {
+  @Test func `a direct message that ends within its tag reaches no typed reader`() async throws {
     _ = try await withPair { sender, reader in
       var marks = reader.directMessages(of: Mark.self).makeAsyncIterator()
       try await sender.send(CutTag(), to: StableID(name: "b"))
       try await sender.send(Mark(), to: StableID(name: "b"))
       #expect(await marks.next() != nil)
-      #expect(await reader.statistics.undecodable == 1)
+      #expect(await reader.directMessages.first { _ in true }?.payload.first == 200)
     }
   }
 

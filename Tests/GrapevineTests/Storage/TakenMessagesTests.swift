@@ -81,7 +81,7 @@ struct TakenMessagesTests {
       #expect(await read(1, from: node) == ["first"])
     }
     let count: UInt64 = 30_000
-    for _ in 0..<count { try await founder.broadcast([UInt8](repeating: 7, count: 500), topic: topic) }
+    for _ in 0..<count { try await founder.broadcast([UInt8](repeating: 7, count: 1_150), topic: topic) }
     #expect(await eventually { await node.statistics.core.deliveries > count })
     try #require(await node.statistics.unread > 0)
     await node.leave()

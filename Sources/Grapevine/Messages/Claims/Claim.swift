@@ -8,6 +8,7 @@ struct MessageLabel {
   var topic: UnsafeRawBufferPointer
   /// Empty for a message without a type.
   var tag: UnsafeRawBufferPointer
+  var scope: TypeScope
 
   @inline(__always)
   init(topic: UnsafeRawBufferPointer, payload: UnsafeRawBufferPointer, isTagged: Bool) {
@@ -15,6 +16,7 @@ struct MessageLabel {
     self.topic = topic
     tag = UnsafeRawBufferPointer(
       start: payload.baseAddress?.advanced(by: 1), count: length < payload.count ? length : 0)
+    scope = isTagged ? TypeScope(message: payload) : .unspecified
   }
 
   @inline(__always)
@@ -35,7 +37,7 @@ struct MessageLabel {
 
   @inline(__always)
   func isSame(as other: MessageLabel) -> Bool {
-    topic.hasBytes(of: other.topic) && tag.hasBytes(of: other.tag)
+    topic.hasBytes(of: other.topic) && tag.hasBytes(of: other.tag) && scope == other.scope
   }
 }
 
@@ -43,6 +45,8 @@ struct MessageLabel {
 struct Claim: Sendable, Equatable {
   /// Those with this tag; nil for all.
   var tag: [UInt8]?
+  /// The enclosing types of the messages with that tag.
+  var scope: TypeScope = .unspecified
   /// Those in this topic; nil for all.
   var topic: [UInt8]?
   /// Whether it also covers the topics that begin with `topic`.
@@ -65,6 +69,6 @@ struct Claim: Sendable, Equatable {
       }
     }
     guard let tag else { return true }
-    return !tag.isEmpty && tag.withUnsafeBytes { $0.hasBytes(of: label.tag) }
+    return !tag.isEmpty && scope.matches(label.scope) && tag.withUnsafeBytes { $0.hasBytes(of: label.tag) }
   }
 }

@@ -7,6 +7,7 @@ import Synchronization
 /// The queues that have a reader and messages, so that the node's thread visits no idle one.
 final class ClaimTotals: Sendable {
   private let full: Atomic<Int> = Atomic(0)
+  fileprivate let overflowing: Atomic<Int> = Atomic(0)
   fileprivate let busy: Mutex<[ObjectIdentifier: ClaimQueue]> = Mutex([:])
   /// The items of a `TopicTap` that are not read.
   private let tapped: Atomic<Int> = Atomic(0)
@@ -18,6 +19,7 @@ final class ClaimTotals: Sendable {
   }
 
   var isAnyFull: Bool { full.load(ordering: .acquiring) > 0 }
+  var isAnyOverflowing: Bool { overflowing.load(ordering: .acquiring) > 0 }
   var queues: [ClaimQueue] { busy.withLock { Array($0.values) } }
   var count: Int { queues.reduce(tapped.load(ordering: .relaxed)) { $0 + $1.count } }
 
@@ -32,7 +34,8 @@ final class ClaimTotals: Sendable {
   func wakeNode() { onRoom.withLock { $0 }?.run() }
 }
 
-/// The messages of one claim. While it is full and has a reader, the node delivers no more.
+/// The messages of one claim. While it is full and has a reader, the node waits. Once the node has stopped waiting for
+/// a stalled reader, the queue grows until it overflows.
 final class ClaimQueue: Sendable {
   /// The lock guards it, and it keeps nothing of the buffers that it copies from.
   private struct State: ~Copyable, WaitedFor, @unchecked Sendable {
@@ -43,16 +46,16 @@ final class ClaimQueue: Sendable {
     var isRead: Bool = false
     var isFinished: Bool = false
     /// Its share of the totals.
-    var counted: (isBusy: Bool, isFull: Bool) = (false, false)
+    var counted: (isBusy: Bool, isFull: Bool, isOverflowing: Bool) = (false, false, false)
 
     var isEmpty: Bool { messages.count == 0 && losses.isEmpty }
-    var isFull: Bool { messages.count >= ClaimQueue.limit || messages.weight >= ClaimQueue.byteLimit }
+    var isFull: Bool { messages.count >= ClaimQueue.limit || messages.weight >= ClaimQueue.weightLimit }
   }
 
-  /// The most messages that are queued. Chosen here.
+  /// The messages from which the queue is full. Chosen here.
   private static var limit: Int { 4_096 }
   /// The most bytes of these; a single message may be larger. Chosen here: as much as is queued for readers of all messages.
-  private static var byteLimit: Int { 64 << 20 }
+  private static var weightLimit: Int { 64 << 20 }
 
   let claim: Claim
   /// Receives the messages on the node's thread, in place of the queue.
@@ -60,10 +63,15 @@ final class ClaimQueue: Sendable {
   /// Where `ClaimIndex` has it. The lock of the inbox guards this.
   nonisolated(unsafe) var listIndex: Int = 0
   private let totals: ClaimTotals
+  /// See `Inbox.byteLimit`.
+  private let byteLimit: Int
   private let state: Mutex<State>
 
-  init(_ claim: Claim, totals: ClaimTotals, handler: (@Sendable (Message) -> Void)? = nil) {
-    (self.claim, self.totals, self.handler) = (claim, totals, handler)
+  init(
+    _ claim: Claim, totals: ClaimTotals, byteLimit: Int = Inbox.defaultByteLimit,
+    handler: (@Sendable (Message) -> Void)? = nil
+  ) {
+    (self.claim, self.totals, self.byteLimit, self.handler) = (claim, totals, byteLimit, handler)
     let topic: [UInt8]? = claim.isPrefix || claim.topic?.isEmpty == true ? nil : claim.topic
     state = Mutex(
       State(messages: PackedMessages(sharedTopic: topic.map { String(decoding: $0, as: UTF8.self) })))
@@ -74,14 +82,21 @@ final class ClaimQueue: Sendable {
   /// The ids of the reliable messages.
   var reliable: [MessageID] { state.withLock { $0.messages.reliable } }
 
+  @inline(__always)
+  private func isOverflowing(_ state: borrowing State) -> Bool {
+    state.isFull && state.messages.usedBytes >= byteLimit
+  }
+
   /// Updates the totals after a change, and returns whether that made room.
   @inline(__always)
   private func recount(_ state: inout State) -> Bool {
     let (before, now) = (
-      state.counted, state.isRead ? (state.messages.count > 0, state.isFull) : (false, false)
+      state.counted,
+      state.isRead ? (state.messages.count > 0, state.isFull, isOverflowing(state)) : (false, false, false)
     )
     state.counted = now
     if now.0 != before.isBusy { totals.busy.withLock { $0[ObjectIdentifier(self)] = now.0 ? self : nil } }
+    if now.2 != before.isOverflowing { totals.overflowing.wrappingAdd(now.2 ? 1 : -1, ordering: .releasing) }
     guard now.1 != before.isFull else { return false }
     totals.countFull(now.1 ? 1 : -1)
     return before.isFull
@@ -105,7 +120,7 @@ final class ClaimQueue: Sendable {
         state.messages.append(indices, of: buffer)
       } else {
         for index in indices {
-          if state.isFull {
+          if isOverflowing(state) {
             missed?.note(buffer.record(index))
             guard claim.includesLosses else { continue }
             state.losses.append(

@@ -22,7 +22,7 @@ struct PackedMessages {
   private var spare: [UInt8] = []
   /// The topic of all messages, if they have the same.
   private let sharedTopic: String?
-  /// The bytes of all payloads.
+  /// The bytes of all topics and payloads.
   private(set) var weight: Int = 0
 
   /// The longest payload in the block. Chosen here: copying more costs more than an allocation.
@@ -33,6 +33,9 @@ struct PackedMessages {
   init(sharedTopic: String?) { self.sharedTopic = sharedTopic }
 
   var count: Int { records.count &- head.record }
+
+  /// The memory that the messages occupy, including their records.
+  var usedBytes: Int { weight &+ count &* MemoryLayout<DeliveryBuffer.Record>.stride }
 
   @inline(__always)
   private static func isApart(_ record: DeliveryBuffer.Record) -> Bool {
@@ -51,7 +54,7 @@ struct PackedMessages {
     var row: (start: Int, count: Int) = (0, 0)
     for index in indices {
       let record: DeliveryBuffer.Record = all[index]
-      weight += Int(record.length)
+      weight += Int(record.topicLength) + Int(record.length)
       if Self.isApart(record) {
         block.append(contentsOf: UnsafeBufferPointer(start: payloads + row.start, count: row.count))
         block.append(contentsOf: buffer.topic(index))
@@ -73,7 +76,7 @@ struct PackedMessages {
     let topic: String? = sharedTopic != nil || start == head.byte ? sharedTopic : text(at: head.byte..<start)
     let end: Int = Self.isApart(record) ? start : start &+ Int(record.length)
     let bytes: [UInt8] = Self.isApart(record) ? longs.popFirst() ?? [] : copy(start..<end)
-    (head, weight) = ((head.record &+ 1, end), weight &- bytes.count)
+    (head, weight) = ((head.record &+ 1, end), weight &- Int(record.topicLength) &- bytes.count)
     if count == 0 { shrink() }
     return ClaimedMessage(record: record, topic: topic, bytes: bytes)
   }

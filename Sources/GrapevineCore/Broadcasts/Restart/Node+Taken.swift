@@ -11,11 +11,10 @@ extension Node {
     without unread: [MessageID], gaps: [(origin: MemberID, numbers: ClosedRange<UInt64>)] = []
   ) -> TakenMessages {
     var waiting: [UInt64: [ClosedRange<UInt64>]] = [:]
-    for gap in gaps + slowness.relay.undelivered {
-      waiting[gap.origin.value, default: []].append(gap.numbers)
-    }
-    for message in unread + order.undelivered + transfers.undelivered {
-      waiting[message.origin.value, default: []].append(message.sequence...message.sequence)
+    for run in gaps + slowness.relay.undelivered + unread.runs
+      + (order.undelivered + transfers.undelivered).runs
+    {
+      waiting[run.origin.value, default: []].append(run.numbers)
     }
     var taken = broadcasts.taken
     for index in taken.origins.indices {
@@ -45,11 +44,10 @@ extension Node {
     let held: [MessageID] = order.undelivered.filter {
       !order.ownRuns.isKnown(($0.origin.value, $0.sequence))
     }
-    let messages: [MessageID] = unhandled.messages + held + transfers.undelivered
-    let ranges: [RelayQueue.Run] = unhandled.gaps + slowness.relay.undelivered
-    return Dictionary(
-      messages.map { ($0.origin, $0.sequence) } + ranges.map { ($0.origin, $0.numbers.upperBound) },
-      uniquingKeysWith: max)
+    let runs: [RelayQueue.Run] =
+      unhandled.messages.runs + (held + transfers.undelivered).runs + unhandled.gaps
+      + slowness.relay.undelivered
+    return Dictionary(runs.map { ($0.origin, $0.numbers.upperBound) }, uniquingKeysWith: max)
   }
 
   /// Marks the messages of an earlier run as received; call it before joining.
@@ -67,5 +65,22 @@ extension Node {
     if broadcasts.past.isReturning { order.missed = MissedTopics() }
     if let killedFor { broadcasts.past.repetitions.markAll(before: killedFor, now: now) }
     broadcasts.recall(taken, at: CoarseTime(now, age: UInt32(clamping: age >> CoarseTime.shift)), now: now)
+  }
+}
+
+extension [MessageID] {
+  /// The same messages as ranges of consecutive numbers. A late reader may have several hundred thousand unread messages.
+  fileprivate var runs: [RelayQueue.Run] {
+    var runs: [RelayQueue.Run] = []
+    for message in self {
+      if let last = runs.last, last.origin == message.origin, message.sequence > 0,
+        last.numbers.upperBound == message.sequence - 1
+      {
+        runs[runs.count - 1].numbers = last.numbers.lowerBound...message.sequence
+      } else {
+        runs.append((message.origin, message.sequence...message.sequence))
+      }
+    }
+    return runs
   }
 }
