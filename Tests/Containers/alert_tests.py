@@ -82,9 +82,12 @@ def test_an_isolated_pod_raises_an_alert_until_it_rejoins_and_is_not_restarted(c
             assert not space.succeeds(blocks("kubernetes.md", "Verify the cluster")[0])
             assert other.grapevine("tuples remove obsolete")[0] == 0
             until(
-                lambda: not prometheus.query('grapevine_members{status="failed"} > 0'),
-                "both sides have forgotten each other", FORGETTING)
-            never(lambda: "GrapevineClusterSplit" not in prometheus.firing(), "the last alert ends", 30)
+                lambda: len(prometheus.query('grapevine_members{status="failed"} > 0')) == 1,
+                "the other pods have forgotten the isolated pod", FORGETTING)
+            never(
+                lambda: any(
+                    name not in prometheus.firing() for name in ("GrapevineClusterSplit", "GrapevineAgentCutOff")),
+                "an alert ends", 30)
             space.run(pod.redis("publish chat delayed"))
         assert [one.restarts for one in space.agree(3)] == [0, 0, 0]
         # The short `--forget-after` loses neither a message nor a removal.

@@ -16,18 +16,17 @@ extension Membership {
   /// How many members that seem alive again are probed at once. Chosen here: 80 a second.
   private static var hintsAtOnce: Int { 4 }
 
-  /// Forgets members that departed long ago, and tries a failed member and an unlisted contact.
+  /// Tries a failed member and an unlisted contact.
   mutating func reconnect(
     _ links: borrowing Links, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {
     reconnects.at = now + jittered(rules.reconnectInterval.asNanoseconds)
-    forget(now: now)
     leads.strangeContact = strangeContact(of: links)
     if let place = lostMember(now: now) { again(place, now: now, counters: &counters, into: &effects) }
   }
 
   /// Removes members that have been gone for too long.
-  private mutating func forget(now: Instant) {
+  mutating func forgetDeparted(now: Instant) {
     guard table.goneCount > 0, now >= reconnects.forgetAt else { return }
     let memory = rules.memory.asNanoseconds
     reconnects.forgetAt = now + memory
