@@ -215,11 +215,14 @@ extension Node {
           links.contacts.remove(contact)
         }
       } else {
-        links.onHello(hello, from: source, now: now, counters: &counters, into: &effects)
+        let affiliation: Affiliation? = membership.affiliation(for: hello, from: source, links.contacts)
+        links.onHello(
+          hello, from: source, affiliation: affiliation, now: now, counters: &counters, into: &effects)
       }
     case MessageKind.challenge:
       let challenge = try Challenge(from: &cursor)
-      guard isExpected(challenge, at: source, now: now, into: &effects),
+      guard !didFindSeed(challenge, at: source, now: now),
+        isExpected(challenge, at: source, now: now, into: &effects),
         let slot = links.onChallenge(challenge, from: source, now: now, counters: &counters, into: &effects)
       else { return }
       broadcasts.streams.keepStarts(for: slot)

@@ -103,7 +103,10 @@ extension Node {
   ///
   /// While the node joins, it asks that member too.
   package mutating func meet(_ contact: Endpoint, now: Instant) {
-    guard contact.isUsable, links.slot(of: contact) == nil else { return }
+    guard contact.isUsable, links.slot(of: contact).map({ links[$0].phase == .greeting }) ?? true else {
+      return
+    }
+    defer { links.contacts.didRequest(contact) }
     if lifecycle == .joining, !links.contacts.named.contains(contact) {
       replaceContacts(Array(links.contacts.named) + [contact], now: now)
     } else if lifecycle == .connected {

@@ -14,6 +14,7 @@ extension Node {
     reportOvertaking(into: &effects)
     links.advance(now: now, counters: &counters, into: &effects)
     learnCandidates(now: now)
+    if now >= links.search.deadline { searchSeeds(now: now, into: &effects) }
     overlay.advance(&links, now: now, counters: &counters, into: &effects)
     applyViewChanges(now: now, into: &effects)
     advanceMembership(now: now, into: &effects)
@@ -42,7 +43,7 @@ extension Node {
     deadline = min(deadline, min(broadcasts.nextDeadline, order.nextDeadline))
     deadline = min(deadline, min(min(phaseDeadline, heirs.askAt), lane.isAwake ? lane.nextDeadline : .never))
     deadline = min(deadline, min(min(history.deadline, meetings.deadline), broadcasts.window.waits.deadline))
-    deadline = min(deadline, slowness.relay.retryAt)
+    deadline = min(deadline, min(slowness.relay.retryAt, links.search.deadline))
     if hasRareTimers {
       for slot in links.up { deadline = min(deadline, timers(slot).deadline) }
     } else {

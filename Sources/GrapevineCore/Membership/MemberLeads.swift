@@ -11,7 +11,7 @@ struct MemberLeads: ~Copyable {
   /// The address of an unlisted member, which is not to be contacted.
   var foreigner: Endpoint?
   /// Such members, and when each counts as a member of another cluster.
-  var unlisted: [(id: UInt64, endpoint: Endpoint, reportAt: Instant)] = []
+  var unlisted: [(run: UInt64, endpoint: Endpoint, reportAt: Instant)] = []
   /// The address of another living member with this node's name.
   var conflict: Endpoint?
   /// The run that had this node's name before; 0 for none.

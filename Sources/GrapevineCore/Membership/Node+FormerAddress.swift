@@ -4,29 +4,43 @@
 
 extension Notice.Kind {
   /// The address `name` belonged to a member that became unreachable, and a member of a different cluster now
-  /// uses it. This member stops trying to reconnect to that address.
+  /// uses it. This member does not connect to it.
   ///
-  /// No action is needed if addresses are reused on your network, as with containers.
+  /// No action is needed if addresses are reused on your network, as with containers. If the address is a seed,
+  /// replace it in the list of seeds. To merge the two clusters, run `grapevine join` with that address.
   public static let addressReused: Notice.Kind = Notice.Kind("addressReused") { notice in
     """
     \(notice.label) was the address of an unreachable member, and now belongs to a member of another \
-    cluster: this member no longer tries to reconnect to it
+    cluster: this member does not connect to it. To merge the clusters, run 'grapevine join \(notice.label)'
     """
   }
 }
 
 extension Node {
-  /// Whether the member that answers a greeting was expected at its address, or is known. Otherwise this
-  /// requests its name, and ends the greeting.
+  /// Whether the member that answers a greeting was expected at its address, or belongs to this cluster.
+  /// Otherwise this ends the greeting.
   mutating func isExpected(
     _ challenge: Challenge, at source: Endpoint, now: Instant, into effects: inout Effects
   ) -> Bool {
     guard let slot = links.slot(of: source), links[slot].phase == .greeting,
       links[slot].handshake.nonce == challenge.nonce
     else { return true }
-    let isRemembered = links.contacts.isRemembered(source) && membership.isOpen
-    guard isRemembered || membership.isAnnounced && !links[slot].handshake.isContact && links[slot].peer != 0,
-      links[slot].peer != challenge.sender, membership.table.place(ofRun: challenge.sender) == nil
+    guard membership.isOpen, links[slot].peer != challenge.sender,
+      membership.table.place(ofAnyRun: challenge.sender) == nil,
+      links.contacts.run(at: source) != challenge.sender,
+      !links.contacts.fresh.contains(source), !meetings.isWanted(source)
+    else { return true }
+    if let affiliation = challenge.affiliation {
+      if membership.isOwnCluster(affiliation, at: source, links.contacts) { return true }
+      links.free(slot)
+      membership.reject(challenge.sender, at: source, now: now)
+      avoidForeigner(now: now, into: &effects)
+      return false
+    }
+    // Without an affiliation, the member can only be asked for its name.
+    guard
+      links.contacts.isRemembered(source)
+        || membership.isAnnounced && !links[slot].handshake.isContact && links[slot].peer != 0
     else { return true }
     let roundTrip = now.since(links[slot].handshake.sentAt)
     links.free(slot)
@@ -35,6 +49,16 @@ extension Node {
     membership.identify(
       challenge.sender, at: source, roundTrip: roundTrip, now: now, counters: &counters, into: &effects)
     return false
+  }
+
+  /// Records the contacts at which a member is listed. A later process at such an address must belong to this cluster.
+  mutating func noteMembersAtContacts() {
+    for contact in links.contacts.fresh
+    where membership.hasLivingMember(at: contact)
+      || links.contacts.run(at: contact).map({ membership.isListed(run: $0) }) ?? false
+    {
+      links.contacts.didFindMember(at: contact)
+    }
   }
 
   /// Lets a greeting that is under way accept a member that has identified itself. On a long path, there always is one.
@@ -53,7 +77,7 @@ extension Node {
     if let endpoint = membership.leads.foreigner.take() { avoid(endpoint) }
     guard let unlisted = membership.leads.unlisted.first, now >= unlisted.reportAt else { return }
     membership.leads.unlisted.removeFirst()
-    if membership.table.find(unlisted.id) == nil {
+    if membership.table.place(ofAnyRun: unlisted.run) == nil {
       reportReuse(of: unlisted.endpoint, now: now, into: &effects)
     }
   }
@@ -92,9 +116,14 @@ extension Membership {
     if sender.id == 0 || table.find(sender.id) != nil {
       leads.introductions.add(PeerRecord(id: sender.run, endpoint: sender.endpoint))
     } else {
-      leads.foreigner = sender.endpoint
-      guard leads.unlisted.count < CallTable.usualCapacity else { return }
-      leads.unlisted.append((sender.id, sender.endpoint, now + rules.syncInterval.asNanoseconds))
+      reject(sender.run, at: sender.endpoint, now: now)
     }
+  }
+
+  /// Records that a process does not belong to this cluster.
+  fileprivate mutating func reject(_ run: UInt64, at endpoint: Endpoint, now: Instant) {
+    leads.foreigner = endpoint
+    guard leads.unlisted.count < CallTable.usualCapacity else { return }
+    leads.unlisted.append((run, endpoint, now + rules.syncInterval.asNanoseconds))
   }
 }

@@ -16,6 +16,8 @@ extension Node {
   private mutating func learnSomeCandidates(now: Instant) {
     links.nextCandidates = now + Self.candidatePause
     links.isListComplete = membership.sync.readiness.isReached
+    noteMembersAtContacts()
+    beginSeedSearch(now: now)
     if membership.table.goneCount > 0 { forgetDeparted() }
     for _ in 0..<Self.candidatesAtOnce {
       guard let place = membership.table.random(using: &links.generator, alive: true) else { return }

@@ -1,12 +1,12 @@
 // The handshake: how two members establish a link, and how it verifies an address.
 //
 //   HELLO      version(1)  nonce(8)  sender(8)
-//   CHALLENGE  nonce(8)  sender(8)  cookie(8)
+//   CHALLENGE  nonce(8)  sender(8)  cookie(8)  [affiliation]
 //   CONNECT    version(1)  nonce(8)  cookie(8)  sender(8)  need(1)  window(v)  [extensions(1)]  [longest(v)]  [level(1)]
 //   ACCEPT     nonce(8)  sender(8)  window(v)  records  [extensions(1)]  [longest(v)]  [level(1)]
 //   REFUSE     nonce(8)  sender(8)  reason(v)  records
 //
-// A HELLO leaves no state behind and its reply is hardly larger than it is, so a forged source gains nothing.
+// A HELLO leaves no state behind and its reply is at most three times as long, so a forged source gains little.
 // The cookie is a keyed hash over the initiator's address, id and nonce: a node that returns it receives at
 // that address. Both ends derive the link's keys from nonce and cookie.
 
@@ -44,8 +44,11 @@ struct Challenge: Equatable {
   var nonce: UInt64
   var sender: UInt64
   var cookie: UInt64
+  /// Nil if the sender keeps no member list, or runs 0.9.0.
+  var affiliation: Affiliation?
 
-  init(nonce: UInt64, sender: UInt64, cookie: UInt64) {
+  init(nonce: UInt64, sender: UInt64, cookie: UInt64, affiliation: Affiliation? = nil) {
+    self.affiliation = affiliation
     self.nonce = nonce
     self.sender = sender
     self.cookie = cookie
@@ -55,6 +58,7 @@ struct Challenge: Equatable {
     nonce = try cursor.read(UInt64.self)
     sender = try cursor.read(UInt64.self)
     cookie = try cursor.read(UInt64.self)
+    if cursor.remaining > 0 { affiliation = try Affiliation(from: &cursor) }
     guard sender != 0 else { throw .outOfRange }
   }
 
@@ -63,6 +67,7 @@ struct Challenge: Equatable {
     writer.write(nonce)
     writer.write(sender)
     writer.write(cookie)
+    affiliation?.write(to: &writer)
   }
 }
 

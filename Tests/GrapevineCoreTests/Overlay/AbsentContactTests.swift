@@ -22,4 +22,21 @@ struct AbsentContactTests {
     // Each of three members asks a contact twice a minute, in a few attempts.
     #expect(greetings <= 3 * 5 * 2 * 2 * World.tuples.handshakeAttempts, "\(greetings)")
   }
+
+  @Test(
+    arguments: [(3, 3), (3, 10), (3, 60), (3, 3_600), (2, 60), (30, 3), (30, 10), (30, 60), (30, 3_600)],
+    [false, true])
+  func `a first member that restarts empty is found within two seconds`(
+    outage: (members: Int, seconds: UInt64), isKill: Bool
+  ) throws {
+    let world = World()
+    let members = try world.cluster(outage.members, configuration: World.tuples)
+    world.run(10_000)
+    _ = world.stop(members[0], isKill: isKill)
+    world.run(outage.seconds * 1_000)
+    #expect(world.strayed.count { $0.handshake == MessageKind.hello } <= 200 + 12 * outage.seconds)
+    let again = try world.add(1, id: 99, configuration: World.tuples, knowsAddress: true)
+    world.join(again, [])
+    #expect(world.run(2_000) { again.node.neighbourCount > 0 })
+  }
 }

@@ -29,6 +29,9 @@ struct Meetings {
     wanted.append(contact)
   }
 
+  /// Whether this node was told to join an address, and has not linked to it since.
+  func isWanted(_ contact: Endpoint) -> Bool { wanted.contains(contact) }
+
   /// Returns whether this node was told to join an address, once.
   mutating func take(_ contact: Endpoint) -> Bool {
     wanted.firstIndex(of: contact).map { wanted.remove(at: $0) } != nil

@@ -10,6 +10,10 @@ struct Contacts {
   private(set) var areAwaited: Bool = false
   /// The addresses that only an earlier run knew.
   private var remembered: Set<Endpoint> = []
+  /// The named addresses at which no member has been listed yet. This node joins whichever cluster it finds there.
+  private(set) var fresh: Set<Endpoint> = []
+  /// Whether this node has ever had another member to join, even if its address has been removed since.
+  private var hasJoinedOthers: Bool = false
   /// Whether the named ones are resolved from names, and may change when these are looked up again.
   private var areFollowed: Bool = false
   /// The runs that have answered at named addresses. A member may have several addresses.
@@ -27,6 +31,7 @@ struct Contacts {
 
   /// Exchanges the named contacts.
   mutating func name(_ contacts: [Endpoint], areFollowed: Bool) {
+    fresh = Set(contacts.filter { fresh.contains($0) || !all.contains($0) })
     let others = all.suffix(remembered.count).filter { !contacts.contains($0) }
     (all, remembered, self.areFollowed) = (contacts + others, Set(others), areFollowed)
     (areRemembered, areAwaited) = (false, areFollowed && contacts.isEmpty)
@@ -37,6 +42,8 @@ struct Contacts {
   /// Adds the members of an earlier run.
   mutating func remember(_ members: [Endpoint]) {
     areRemembered = all.isEmpty && !areAwaited && !members.isEmpty
+    fresh.subtract(members)
+    hasJoinedOthers = !members.isEmpty
     for member in members where !all.contains(member) {
       all.append(member)
       remembered.insert(member)
@@ -51,6 +58,21 @@ struct Contacts {
   mutating func remove(_ endpoint: Endpoint) {
     all.removeAll { $0 == endpoint }
     remembered.remove(endpoint)
+    fresh.remove(endpoint)
+  }
+
+  /// Records that the user has asked to join an address, whichever cluster is there.
+  mutating func didRequest(_ endpoint: Endpoint) {
+    hasJoinedOthers = true
+    if named.contains(endpoint) { fresh.insert(endpoint) }
+  }
+
+  /// Records that a member of this node's cluster has an address.
+  mutating func didFindMember(at endpoint: Endpoint) { fresh.remove(endpoint) }
+
+  /// Whether this node has never had anybody to join but itself.
+  func hasNone(besides own: Endpoint?) -> Bool {
+    !hasJoinedOthers && !areAwaited && all.allSatisfy { $0 == own }
   }
 
   mutating func didRefuse(at endpoint: Endpoint) {

@@ -61,7 +61,8 @@ extension Links {
 
   /// HELLO: answers with a challenge and keeps nothing.
   func onHello(
-    _ hello: Hello, from source: Endpoint, now: Instant, counters: inout Counters, into effects: inout Effects
+    _ hello: Hello, from source: Endpoint, affiliation: Affiliation?, now: Instant, counters: inout Counters,
+    into effects: inout Effects
   ) {
     guard isOpen else { return }
     guard hello.version == Frame.version else {
@@ -77,7 +78,8 @@ extension Links {
     let challenge = Challenge(
       nonce: hello.nonce, sender: identity,
       cookie: cookie(
-        for: source, peer: hello.sender, nonce: hello.nonce, period: period, stamp: Self.stamp(now)))
+        for: source, peer: hello.sender, nonce: hello.nonce, period: period, stamp: Self.stamp(now)),
+      affiliation: affiliation)
     _ = sendOpen(to: source, counters: &counters, into: &effects) { challenge.write(to: &$0) }
   }
 

@@ -19,6 +19,7 @@ struct Links: ~Copyable {
   /// Members that were lost, to be tried again in case it was the network.
   var lost: PeerTable
   var contacts: Contacts = Contacts()
+  var search: SeedSearch = SeedSearch()
   var referrals = Referrals()
   var generator: Generator
   /// The key of cookies.

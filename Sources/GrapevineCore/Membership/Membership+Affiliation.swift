@@ -1,0 +1,57 @@
+// Decides whether an unknown process at a known address belongs to this cluster.
+//
+// An address proves nothing, because another cluster may reuse it. A random cluster ID would not help either: a member
+// that restarts without data has lost it. So the process must have something in common with this node: a name, a member
+// or a seed.
+
+extension MemberEntry {
+  /// Whether the member is alive, or was remembered across a restart and has not been found yet. The address of any other
+  /// member may belong to another cluster by now.
+  fileprivate var isCurrent: Bool { isLiving || isRecalled && !isFree && !isForgotten }
+}
+
+extension Membership {
+  /// The maximum number of table entries that are examined for one HELLO, which anybody can send.
+  private static var sampleLimit: Int { 256 }
+
+  /// Returns what this node tells the sender of a HELLO about its cluster; nil if it keeps no member list.
+  func affiliation(for hello: Hello, from source: Endpoint, _ contacts: borrowing Contacts) -> Affiliation? {
+    guard isOpen else { return nil }
+    var affiliation = Affiliation()
+    affiliation.name = rules.name.isEmpty ? 0 : own.id
+    affiliation.listsInitiator =
+      table.place(ofAnyRun: hello.sender) != nil
+      || table.find(StableID(address: source).value).map { table[$0].isCurrent } ?? false
+    affiliation.hasBootstrapped = contacts.hasNone(besides: own.address)
+    // The nonce varies the sample, so that a retry can succeed where two long lists overlap only in part.
+    let start: Int = Int(hello.nonce >> 40)
+    let seeds: ArraySlice<Endpoint> = contacts.named
+    for step in 0..<seeds.count where affiliation.hasRoomForSeed {
+      let seed: Endpoint = seeds[(start + step) % seeds.count]
+      if seed != own.address, seed.isOfUse(to: source) { affiliation.add(seed: seed) }
+    }
+    let others: Int = table.placesUsed - 1
+    for step in 0..<min(others, Self.sampleLimit) where !affiliation.isFull {
+      let place: Int = 1 + (start + step) % others
+      if table[place].isCurrent { affiliation.add(member: table[place].id) }
+    }
+    return affiliation
+  }
+
+  /// Returns whether the process that answered at `source` belongs to this node's cluster.
+  func isOwnCluster(_ theirs: Affiliation, at source: Endpoint, _ contacts: borrowing Contacts) -> Bool {
+    if theirs.listsInitiator || theirs.name != 0 && table.find(theirs.name) != nil { return true }
+    // The first member of a cluster knows nobody after it restarts without data. New members may reach a seed before we do.
+    if theirs.hasBootstrapped, contacts.named.contains(source) || theirs.name == 0 && theirs.isEmpty {
+      return true
+    }
+    if contacts.named.contains(where: theirs.contains(seed:)) || theirs.contains(member: own.id) {
+      return true
+    }
+    return (1..<max(1, table.placesUsed)).contains { place in
+      let entry: MemberEntry = table[place]
+      guard !entry.isFree, entry.endpoint != source else { return false }
+      return theirs.contains(seed: entry.endpoint) || entry.isCurrent && theirs.contains(member: entry.id)
+    }
+  }
+}
