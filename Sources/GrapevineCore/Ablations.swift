@@ -58,6 +58,8 @@ package struct Ablations: OptionSet, Sendable, Equatable {
   package static let lanes: Ablations = Ablations(rawValue: 1 << 25)
   /// Order: the messages of a run do not follow those of its member's earlier runs.
   package static let earlierRuns = Ablations(rawValue: 1 << 26)
+  /// Tuples: a node writes although a majority contradicts its clock, as it does where no majority exists.
+  package static let clockMajority: Ablations = Ablations(rawValue: 1 << 27)
 
   /// SWIM with Lifeguard, without later additions.
   package static let plainLifeguard: Ablations = [.measuredTimeouts, .selfDoubt, .surprise, .shortcuts]

@@ -34,15 +34,20 @@ final class HeldTuples: Sendable {
     let (key, holder): (TupleKey, Int?) = (write.key, write.lifetime == .ephemeral ? client : nil)
     if holder != nil { observe(node) }
     let wasHeld: Bool = holder == nil && isHeld(node.presentTuple(key), at: node)
+    let didWrite: @Sendable () -> Void = { [self] in
+      holders.withLock { $0.didWrite(value, at: key, by: holder) }
+      if holder != nil { removals.withLock { _ = $0.remove(key.hashValue) } }
+    }
     while true {
       let condition: TupleCondition? = write.resumes ? try judge(write, value, at: node) : write.condition
       do {
-        let version: TupleVersion = try await node.tuples.publish(
-          key, value, lifetime: write.lifetime, if: condition, acknowledged: .taken
-        ) {
-          holders.withLock { $0.didWrite(value, at: key, by: holder) }
-          if holder != nil { removals.withLock { _ = $0.remove(key.hashValue) } }
+        if let last = write.resumed {
+          return (
+            try await node.resumeTuple(key, value, after: last, if: condition, didWrite: didWrite), wasHeld
+          )
         }
+        let version: TupleVersion = try await node.tuples.publish(
+          key, value, lifetime: write.lifetime, if: condition, acknowledged: .taken, didWrite: didWrite)
         return (version, wasHeld)
       } catch TupleError.conditionFailed where write.resumes {
         // The tuple has changed while the write waited for room.

@@ -7,7 +7,8 @@ extension Node {
   ///
   /// - Parameter milliseconds: Since 1970 (UTC).
   public mutating func setTimeOfDay(milliseconds: UInt64, now: Instant) {
-    tuples.clock.set(milliseconds: milliseconds, now: now)
+    let corrected: UInt64 = tuples.majority.correct(milliseconds, limit: tuples.clock.skew, now: now)
+    tuples.clock.set(milliseconds: corrected, now: now)
     broadcasts.past.follow(timeOfDay: milliseconds, now: now)
   }
 
@@ -32,6 +33,21 @@ extension Node {
     try checkTuples()
     let record = try tuples.compose(
       value, at: key, lifetime: lifetime, if: condition, now: now, changes: effects.changes)
+    try write(record, now: now, into: &effects)
+    return record.version
+  }
+
+  /// Writes an ephemeral tuple again that this member wrote as version `last`, possibly in an earlier process.
+  ///
+  /// Unlike `publish`, this does not undo a removal or a write that has not arrived here yet.
+  package mutating func resume(
+    _ value: UnsafeRawBufferPointer, at key: UnsafeRawBufferPointer, after last: TupleVersion,
+    if condition: TupleCondition?, now: Instant, into effects: inout Effects
+  ) throws(TupleError) -> TupleVersion {
+    try checkTuples()
+    var record: TupleRecord = try tuples.compose(
+      value, at: key, lifetime: .ephemeral, if: condition, now: now, changes: effects.changes)
+    tuples.backdate(&record, toFollow: last)
     try write(record, now: now, into: &effects)
     return record.version
   }

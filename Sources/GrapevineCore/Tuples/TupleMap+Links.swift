@@ -253,7 +253,9 @@ extension TupleMap {
       flags: TupleSummary.takesValues | (asks ? TupleSummary.asks : 0) | (isBusy ? TupleSummary.isBusy : 0),
       count: UInt64(table.count),
       fingerprint: table.fingerprint, sharedAt: dates.sharedAt, sharedSince: dates.sharedSince)
-    neighbourClocks.write(to: &summary, for: slot, clock, until: now + 2 * links[slot].answerTime, now: now)
+    neighbourClocks.write(
+      to: &summary, for: slot, clock, correction: majority.correction,
+      until: now + 2 * links[slot].answerTime, now: now)
     writeReadiness(to: &summary)
     return summary
   }

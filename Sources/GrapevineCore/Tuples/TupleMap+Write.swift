@@ -54,6 +54,11 @@ extension TupleMap {
     return record
   }
 
+  /// Whether the current version of a key is an ephemeral tuple of this node.
+  func isOwnEphemeral(_ key: UnsafeRawBufferPointer) -> Bool {
+    table.find(key).map { table[$0].writer == identity && table.traits($0).contains(.ephemeral) } ?? false
+  }
+
   /// Returns the record that renews a tuple with the same value.
   ///
   /// Its version is the next after the present one, so it beats no later write. Released members ignore broadcasts of old

@@ -25,6 +25,7 @@ struct TupleMap: ~Copyable {
   var table: TupleTable
   var timers: TupleTimers
   var renewals: TupleRenewals
+  var resumedWriters: ResumedWriters = ResumedWriters()
   var removals: Removals
   var notices: TupleNotices = TupleNotices()
   /// Whether the cluster has members of the releases up to 0.3.0; replicas count as such.
@@ -41,6 +42,7 @@ struct TupleMap: ~Copyable {
 
   var clock: HybridClock
   var neighbourClocks: NeighbourClocks
+  var majority: MajorityClock = MajorityClock()
   var watch: ClockWatch = ClockWatch()
   var clockNotices: ClockNotices = ClockNotices()
 
@@ -221,6 +223,7 @@ extension TupleMap {
       if record.writer == identity { renewals.add(place) }
       return .stale
     }
+    if !isOwn, let place, keepResumed(at: place, against: record) { return .stale }
     if let place, record.isRemade, !reportDropped(place, before: 1, now: now, into: &changes) {
       return .deferred
     }

@@ -10,7 +10,10 @@ struct WrongClockTests {
 
   private func cluster(_ count: Int = 3) throws -> (World, [Member]) {
     let world = World()
-    return (world, try world.cluster(count, configuration: World.tuples))
+    // These tests cover writes that a wrong clock has dated, so members must not refuse them.
+    var configuration = World.tuples
+    configuration.ablations = .clockMajority
+    return (world, try world.cluster(count, configuration: configuration))
   }
 
   private func texts(_ members: [Member], _ key: String = "k") -> [String?] { members.map { $0.text(key) } }
@@ -386,6 +389,7 @@ struct ClockNoticeTests {
     let members = try (1...count).map { number in
       var configuration = World.tuples
       configuration.membership?.name = "web-\(number)"
+      configuration.ablations = .clockMajority
       let member = try world.add(number, configuration: configuration)
       world.join(member, number == 1 ? [] : [World.endpoint(1)])
       return member

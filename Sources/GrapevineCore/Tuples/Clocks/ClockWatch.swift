@@ -81,7 +81,8 @@ extension ClockWatch {
 
 // A clock that is set.
 extension ClockWatch {
-  private func isSet(_ clock: HybridClock) -> Bool { (clock.told &- told).magnitude > clock.skew }
+  /// Whether the time of day was set, and the neighbours' clocks have not been requested since.
+  func isSet(_ clock: HybridClock) -> Bool { (clock.told &- told).magnitude > clock.skew }
 
   /// Returns whether the time of day was set since the last call, so that the neighbours' clocks are to be requested.
   mutating func takeSetting(_ clock: HybridClock, now: Instant) -> Bool {

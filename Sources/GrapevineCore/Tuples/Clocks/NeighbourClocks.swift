@@ -60,13 +60,17 @@ struct NeighbourClocks: ~Copyable {
 
   /// Adds our time of day for a neighbour that requested it, and requests theirs.
   ///
-  /// - Parameter deadline: When a reply would measure the clock too roughly.
+  /// - Parameters:
+  ///   - correction: The milliseconds that were added to the driver's time of day.
+  ///   - deadline: When a reply would measure the clock too roughly.
   func write(
-    to summary: inout TupleSummary, for slot: Int, _ own: HybridClock, until deadline: Instant, now: Instant
+    to summary: inout TupleSummary, for slot: Int, _ own: HybridClock, correction: Int64,
+    until deadline: Instant, now: Instant
   ) {
     if links[slot].owesClock {
       summary.flags |= TupleSummary.tellsClock | (own.isInQuestion ? TupleSummary.isSteady : 0)
-      summary.clock = own.toldMilliseconds(now)
+      // Members that reported corrected clocks would keep confirming each other's time after their clocks were set.
+      summary.clock = HybridClock.milliseconds(own.told &- correction, now)
       links[slot].owesClock = false
     }
     // Every request for a summary also requests the clock. A reply requests it only once, or replies would never end.
@@ -103,12 +107,15 @@ struct NeighbourClocks: ~Copyable {
   ///
   /// - Parameter near: Our own clock; nil for the driver's time.
   func commonOrigin(_ own: HybridClock, near: Int64? = nil, least: Int = 2) -> (origin: Int64, voices: Int)? {
-    let origins = slots.compactMap { voice(of: $0, own) }.sorted()
+    let origins = origins(own)
     guard !origins.isEmpty, origins.count >= min(least, slots.count) else { return nil }
     let (low, high) = (origins[(origins.count - 1) / 2], origins[origins.count / 2])
     let near = near ?? own.told
     return ((low &- near).magnitude <= (high &- near).magnitude ? low : high, origins.count)
   }
+
+  /// Returns the clocks that count, in ascending order.
+  func origins(_ own: HybridClock) -> [Int64] { slots.compactMap { voice(of: $0, own) }.sorted() }
 
   /// Returns a neighbour's clock, if the neighbour uses it. Otherwise it only counts for a node whose own clock was set back: all
   /// clocks may have been corrected at once.
