@@ -12,12 +12,13 @@ from ._blocking import BlockingRunner, finish
 from ._feeds import Change, Event
 from ._node import TIMEOUT, AsyncNode
 from ._protocol import (
-    ConditionFailed, Data, Entry, Error, Loss, Member, Message, Question, Truncated, Unavailable, Unconfirmed)
+    ConditionFailed, Data, Entry, Error, Incomplete, Loss, Member, Message, Question, Truncated, Unavailable,
+    Unconfirmed)
 from ._streams import AsyncStream, Mirror
 
 __all__ = [
-    "Change", "ConditionFailed", "Entry", "Error", "Loss", "Member", "Message", "Mirror", "Node", "Question",
-    "Stream", "Truncated", "Unavailable", "Unconfirmed", "connect", "start",
+    "Change", "ConditionFailed", "Entry", "Error", "Incomplete", "Loss", "Member", "Message", "Mirror",
+    "Node", "Question", "Stream", "Truncated", "Unavailable", "Unconfirmed", "connect", "start",
 ]
 
 __version__: str = "0.9.0"
@@ -94,13 +95,15 @@ class Node:
 
     def ask(
         self, question: Data, *, to: str | Iterable[str] | None = None, tag: str | None = None,
-        within: float = 5, timeout: float | None = TIMEOUT,
+        within: float = 5, partial: bool = False, timeout: float | None = TIMEOUT,
     ) -> list[tuple[str, bytes]]:
         """Asks all other members, or some, and returns the names and answers that come `within` a time.
 
-        `tag` is KEY=VALUE. The timeout begins after `within`. Raises Truncated if an answer is incomplete.
+        `tag` is KEY=VALUE. The timeout begins after `within`. Raises Incomplete if a member does not reply
+        in time, unless you pass `partial=True`. Raises Truncated if an answer was cut off.
         """
-        return finish(self._inner.ask(question, to=to, tag=tag, within=within, timeout=timeout))
+        return finish(
+            self._inner.ask(question, to=to, tag=tag, within=within, partial=partial, timeout=timeout))
 
     def questions(self, *, timeout: float | None = TIMEOUT) -> Stream[Question]:
         """Returns the questions of other members. Each goes to one reader at this agent."""

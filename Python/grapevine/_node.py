@@ -118,23 +118,30 @@ class AsyncNode:
 
     async def ask(
         self, question: Data, *, to: str | Iterable[str] | None = None, tag: str | None = None,
-        within: float = 5, timeout: float | None = TIMEOUT,
+        within: float = 5, partial: bool = False, timeout: float | None = TIMEOUT,
     ) -> list[tuple[str, bytes]]:
         """Asks all other members, or some, and returns the names and answers that come `within` a time.
 
-        `tag` is KEY=VALUE. The timeout begins after `within`. Raises Truncated if an answer is incomplete.
+        `tag` is KEY=VALUE. The timeout begins after `within`. Raises Incomplete if a member does not reply
+        in time, unless you pass `partial=True`. Raises Truncated if an answer was cut off.
         """
         if tag is not None and "=" not in tag:
             raise ValueError(f"tag is {tag!r}: use the text KEY=VALUE")
         data: bytes = protocol.to_bytes(question)
-        audience: list[str] = [f"to={name}" for name in ([to] if isinstance(to, str) else to or [])]
-        if to is not None and not audience:
+        asked: list[str] = [to] if isinstance(to, str) else list(to or [])
+        if to is not None and not asked:
             return []
         line: bytes = protocol.request(
-            "ask", str(len(data)), *protocol.milliseconds("within", within), *audience,
-            *[f"tag={tag}"] * (tag is not None))
+            "ask", str(len(data)), *protocol.milliseconds("within", within),
+            *[f"to={name}" for name in asked], *[f"tag={tag}"] * (tag is not None))
+        if to is None and not partial:
+            # The agent only counts the members that it asks, and a silent one may be gone afterwards.
+            others: list[Member] = [each for each in await self.members(timeout=timeout) if not each.is_self]
+            asked = [each.name for each in others if tag is None or protocol.has_tag(each, tag)]
         wait: float | None = None if timeout is None else within + timeout
         answer: Answer = await self._ask(line + data, wait, is_write=True, is_long=True)
+        if not partial:
+            protocol.check_complete(answer, asked)
         return protocol.replies(answer)
 
     async def questions(self, *, timeout: float | None = TIMEOUT) -> AsyncStream[Question]:

@@ -1,6 +1,7 @@
 """The lines of the control socket, as Docs/control-socket.md describes them. Nothing here does I/O."""
 
 import base64
+import fnmatch
 import functools
 import json
 import re
@@ -41,6 +42,13 @@ class Unconfirmed(Error):
 
 class Truncated(Error):
     """The `members` sent only the beginning of their answers. `answers` has all answers, including those."""
+
+    members: list[str]
+    answers: list[tuple[str, bytes]]
+
+
+class Incomplete(Error):
+    """The `members` did not reply in time, or not in full. `answers` has the other members' answers."""
 
     members: list[str]
     answers: list[tuple[str, bytes]]
@@ -159,6 +167,27 @@ def payload(line: Line) -> bytes:
 def sender(line: Line) -> str:
     """Returns the most useful name of a line's member. Only its run is known before it is listed."""
     return str(line.get("name") or line.get("address") or line.get("sender") or line["member"])
+
+
+def check_complete(answer: Answer, asked: list[str]) -> None:
+    """Raises Incomplete if a reply to `ask` is missing. `asked` has names or addresses."""
+    count, expected = answer[-1]["answers"], answer[-1]["expected"]
+    if count >= expected:
+        return
+    whole: Answer = [line for line in answer if "payload" in line and not line.get("truncated")]
+    replied: set[str | None] = {line.get(field) for line in whole for field in ("name", "address")}
+    missing: list[str] = [name for name in asked if name not in replied]
+    error: Incomplete = Incomplete(
+        f"{count} of {expected} members replied, missing {', '.join(missing) or 'a new member'}: "
+        "pass partial=True to accept the replies that arrive in time", "incomplete")
+    error.members, error.answers = missing, replies(whole)
+    raise error
+
+
+def has_tag(member: Member, tag: str) -> bool:
+    """Returns whether a member matches KEY=VALUE, where VALUE may be a shell pattern."""
+    name, _, pattern = tag.partition("=")
+    return name in member.tags and fnmatch.fnmatchcase(member.tags[name], pattern)
 
 
 def replies(answer: Answer) -> list[tuple[str, bytes]]:

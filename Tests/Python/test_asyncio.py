@@ -89,6 +89,11 @@ def test_questions_are_answered_and_tuples_return_after_a_restart(bed):
     async def main(first, second):
         async with await grapevine.aio.connect(first.path) as one:
             async with await grapevine.aio.connect(second.path) as two:
+                while len(await one.members()) < 2:
+                    await asyncio.sleep(0.02)
+                with pytest.raises(grapevine.Incomplete, match="0 of 1 members replied, missing m2"):
+                    await one.ask("?", within=0.05)
+                assert await one.ask("?", within=0.05, partial=True) == []
                 two.follow(await two.questions(), lambda question: two.answer(question, "yes"))
                 await two.put("held", "", ephemeral=True)
                 second.stop()

@@ -172,7 +172,7 @@ def test_direct_messages_and_questions_reach_one_reader(pair):
     inbox = two.listen()
     one.send("m2", b"\xff")
     assert inbox.next(PATIENCE)[:4] == ("", b"\xff", "m1", True)
-    assert one.ask("expired", within=0.05) == []
+    assert one.ask("expired", within=0.05, partial=True) == []
     seen = []
     for _ in range(3):
         two.follow(two.questions(), lambda q: (seen.append(q), two.answer(q, q.data * 2)))
@@ -194,6 +194,22 @@ def test_a_long_answer_is_whole_and_a_truncated_one_raises(bed):
         with pytest.raises(grapevine.Truncated, match="m2 is truncated") as caught:
             node.ask("", to=["m1", "m2"], within=PATIENCE)
     assert caught.value.members == ["m2"] and sorted(caught.value.answers) == [whole, ("m2", b"1\n2")]
+
+
+def test_a_missing_reply_raises_unless_a_partial_result_is_wanted(bed):
+    bed.agent("--answer", "echo yes", "--tag", "role=web")
+    bed.agent("--tag", "role=worker")
+    bed.agent("--answer", "seq 1000", "--answer-limit", "3")
+    with grapevine.connect(bed.agent().path) as node:
+        until(lambda: len(node.members()) == 4)
+        cases = ({}, ["m2", "m3"]), ({"tag": "role=w*"}, ["m2"]), ({"to": ["m1", "m2"]}, ["m2"])
+        for audience, missing in cases:
+            with pytest.raises(grapevine.Incomplete, match="partial=True") as caught:
+                node.ask("", within=2, **audience)
+            assert sorted(caught.value.members) == missing and caught.value.answers == [("m1", b"yes")]
+        assert node.ask("", tag="role=w*", within=2, partial=True) == [("m1", b"yes")]
+        assert node.ask("", tag="role=web", within=PATIENCE) == [("m1", b"yes")]
+        assert node.ask("", tag="role=db") == []
 
 
 def test_threads_share_a_node_and_close_wakes_a_reader(pair):

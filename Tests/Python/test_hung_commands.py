@@ -76,7 +76,7 @@ def test_requests_that_expire_behind_an_answer_that_cannot_be_killed_never_run(b
         with pytest.raises(grapevine.Truncated):
             node.ask("flood", within=PATIENCE)
         assert "cannot be killed" in agent.log.read_text()
-        assert not node.ask("expired", within=1)
+        assert not node.ask("expired", within=1, partial=True)
         waiting = pool.submit(node.ask, "open", within=PATIENCE)
         time.sleep(1)
         assert lines(agent.home / "runs") == ["flood"]
