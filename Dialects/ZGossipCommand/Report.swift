@@ -60,7 +60,7 @@ struct Report {
   }
 
   /// A line of a word and a text, which in JSON has a name.
-  func line(_ word: String, _ name: String, _ text: String, _ output: inout JSONWriter) {
+  func line(_ word: String, _ name: JSONKey, _ text: String, _ output: inout JSONWriter) {
     guard isJSON else { return output.line("\(word) \(Terminal.printable(text))") }
     output.object {
       $0.field("event", word.lowercased())
@@ -69,7 +69,7 @@ struct Report {
   }
 
   /// A line of a word and a number, which in JSON has a name.
-  func line(_ word: String, _ name: String, _ number: some BinaryInteger, _ output: inout JSONWriter) {
+  func line(_ word: String, _ name: JSONKey, _ number: some BinaryInteger, _ output: inout JSONWriter) {
     guard isJSON else { return output.line("\(word) \(number)") }
     output.object {
       $0.field("event", word.lowercased())

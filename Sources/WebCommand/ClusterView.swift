@@ -165,7 +165,7 @@ extension ClusterView {
 
   /// Returns a line's fields up to the last one that events report.
   private static func core(_ line: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
-    guard let since = line.firstRange(of: Array(#","since":"#.utf8))?.upperBound else { return line }
+    guard let since = numberField("since", in: line)?.upperBound else { return line }
     return line[..<(line[since...].firstIndex { !(0x30...0x39).contains($0) } ?? line.endIndex)]
   }
 
@@ -179,12 +179,14 @@ extension ClusterView {
   private static func id(in line: ArraySlice<UInt8>) -> String? { (try? JSONReader.read(line))?["id"]?.text }
 
   /// Returns the member in the line of a change: the fields from its id to the time of the change.
-  ///
-  /// Names and tags cannot look like a field: quotes in them are escaped.
   private static func record(in line: ArraySlice<UInt8>) -> [UInt8] {
     guard let start = line.firstRange(of: Array(#""id":"#.utf8))?.lowerBound else { return Array(line) }
-    let end =
-      line.suffix(64).firstRange(of: Array(#","at":"#.utf8))?.lowerBound ?? line.index(before: line.endIndex)
+    let end: Int = numberField("at", in: line.suffix(64))?.lowerBound ?? line.index(before: line.endIndex)
     return [UInt8(ascii: "{")] + line[start..<max(start, end)] + [UInt8(ascii: "}")]
+  }
+
+  /// Returns the range of `,"NAME":` before a number. A tag may have the same name, but its value is a string.
+  private static func numberField(_ name: String, in line: ArraySlice<UInt8>) -> Range<Int>? {
+    line.ranges(of: Array(",\"\(name)\":".utf8)).first { line[$0.upperBound...].first != UInt8(ascii: "\"") }
   }
 }

@@ -136,7 +136,7 @@ extension WebProgram {
     .json { object in
       object.field("counts") { counts in
         for status in MemberStatus.allCases {
-          counts.field("\(status)", feed.state["counts"]?["\(status)"]?.count ?? 0)
+          counts.field(.escaping("\(status)"), feed.state["counts"]?["\(status)"]?.count ?? 0)
         }
       }
       object.field("failedElsewhere", feed.failedElsewhere)

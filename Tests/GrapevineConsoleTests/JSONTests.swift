@@ -28,6 +28,13 @@ struct JSONTests {
     #expect(isSame && writers[1].count < writers[0].count / 10)
   }
 
+  @Test(arguments: ["\"us-east\"", "a\\", "east\r", "\u{0}\u{1b}\u{85}", "\":1,\"x", ""])
+  func `a key that is not a literal is escaped`(key: String) throws {
+    var writer = JSONWriter()
+    writer.object { $0.field(.escaping(key), 1) }
+    #expect(try JSONReader.read(writer.bytes[...]) == .object([key: .integer(1)]))
+  }
+
   @Test("values of every kind are read")
   func values() throws {
     let text =

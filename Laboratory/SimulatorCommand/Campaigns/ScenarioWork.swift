@@ -160,17 +160,17 @@ extension ScenarioWork {
       $0.field("flaps", report.flaps)
       $0.field("secondsToAgree", report.secondsToAgree)
       $0.field("coverage") { object in
-        for point in report.coverage { object.field(seconds(point.time), point.share) }
+        for point in report.coverage { object.field(.escaping(seconds(point.time)), point.share) }
       }
       $0.field("secondsToDeliver") { object in
         for point in report.quantiles {
-          object.field(Fixed.short(point.share), Double(point.time.asNanoseconds) / 1e9)
+          object.field(.escaping(Fixed.short(point.share)), Double(point.time.asNanoseconds) / 1e9)
         }
       }
       $0.field("network") { write(report.traffic, to: &$0) }
       $0.field("expectations") { object in
         for verdict in report.verdicts {
-          object.field(verdict.expected) {
+          object.field(.escaping(verdict.expected)) {
             $0.field("measured", verdict.measured)
             $0.field("holds", verdict.holds)
           }

@@ -105,7 +105,9 @@ struct PapersOutcome: Sendable {
       $0.field("seed", plan.firstSeed)
       $0.field("runs", runs.values.reduce(0) { $0 + $1.count })
       $0.field("rows", results.count)
-      for verdict in [PaperVerdict.yes, .no, .open, .shown] { $0.field(verdict.rawValue, count(verdict)) }
+      for verdict in [PaperVerdict.yes, .no, .open, .shown] {
+        $0.field(.escaping(verdict.rawValue), count(verdict))
+      }
       $0.field("unfinished", unfinished)
       $0.field("seconds", seconds)
     }
@@ -136,7 +138,7 @@ struct PapersOutcome: Sendable {
     object.field("note", result.note)
     guard withSamples else { return }
     object.field("samples") { samples in
-      for sample in result.samples { samples.field("\(sample.seed)", exact: sample.value) }
+      for sample in result.samples { samples.field(.escaping("\(sample.seed)"), exact: sample.value) }
     }
   }
 

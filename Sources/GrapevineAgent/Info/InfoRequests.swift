@@ -189,13 +189,13 @@ struct AgentState: Sendable {
     object.field("keptBytes", kept.bytes)
     object.field("keptSeconds", kept.seconds)
     object.field("waiting") { writeWaiting(to: &$0) }
-    object.field("fillPercent") { for fill in fills { $0.field(fill.table, fill.percent) } }
+    object.field("fillPercent") { for fill in fills { $0.field(.escaping(fill.table), fill.percent) } }
     object.field("limits") { writeLimits(to: &$0) }
     object.field("at", MonotonicClock.now().nanoseconds)
   }
 
   private func writeRegions(to object: inout JSONWriter) {
-    for (name, count) in regions.sorted(by: { $0.key < $1.key }) { object.field(name, count) }
+    for (name, count) in regions.sorted(by: { $0.key < $1.key }) { object.field(.escaping(name), count) }
   }
 
   private func writeWaiting(to object: inout JSONWriter) {

@@ -80,7 +80,7 @@ extension ControlRequest {
         object.field("end", true)
         object.field("counts") { counts in
           for status in MemberStatus.allCases {
-            counts.field("\(status)", members.count { $0.status == status })
+            counts.field(.escaping("\(status)"), members.count { $0.status == status })
           }
         }
         object.fields(of: state)

@@ -39,7 +39,7 @@ struct AgentRedis: Sendable {
     /// Writes the field `redis` of `counters`.
     func writeCounters(to object: inout JSONWriter) {
       object.field("redis") { object in
-        for (name, value) in counters.fields { object.field(name, value) }
+        for (name, value) in counters.fields { object.field(.escaping(name), value) }
       }
     }
   }

@@ -65,32 +65,26 @@ package struct JSONWriter {
   package mutating func append(lines: [UInt8]) { bytes += lines }
 
   /// Writes a field that is an object.
-  package mutating func field(_ name: String, _ body: (inout JSONWriter) -> Void) {
+  package mutating func field(_ name: JSONKey, _ body: (inout JSONWriter) -> Void) {
     key(name)
     braces(body)
     needsComma = true
   }
 
-  package mutating func field(_ name: String, _ value: String) {
+  package mutating func field(_ name: JSONKey, _ value: String) {
     key(name)
     quote(value)
   }
 
   /// Writes a field that is an object of texts, sorted by name. Names and texts may hold any characters.
-  package mutating func field(_ name: String, _ texts: [String: String]) {
+  package mutating func field(_ name: JSONKey, _ texts: [String: String]) {
     field(name) { object in
-      for (key, value) in texts.sorted(by: { $0.key < $1.key }) {
-        if object.needsComma { object.bytes.append(UInt8(ascii: ",")) }
-        object.needsComma = true
-        object.quote(key)
-        object.bytes.append(UInt8(ascii: ":"))
-        object.quote(value)
-      }
+      for (key, value) in texts.sorted(by: { $0.key < $1.key }) { object.field(.escaping(key), value) }
     }
   }
 
   /// Writes a field that is a list of texts.
-  package mutating func field(_ name: String, list texts: [String]) {
+  package mutating func field(_ name: JSONKey, list texts: [String]) {
     key(name)
     bytes.append(UInt8(ascii: "["))
     for (index, text) in texts.enumerated() {
@@ -101,25 +95,25 @@ package struct JSONWriter {
   }
 
   /// Writes a field whose value is JSON already.
-  package mutating func field(_ name: String, json: String) {
+  package mutating func field(_ name: JSONKey, json: String) {
     key(name)
     bytes += json.utf8
   }
 
   @inlinable
-  package mutating func field(_ name: String, _ value: some BinaryInteger) {
+  package mutating func field(_ name: JSONKey, _ value: some BinaryInteger) {
     // A generic integer is described through unspecialized code, which is slow.
     field(name, digits: Int64(exactly: value)?.description ?? String(value))
   }
 
   @usableFromInline
-  mutating func field(_ name: String, digits: String) {
+  mutating func field(_ name: JSONKey, digits: String) {
     key(name)
     append(plain: digits)
   }
 
   /// Writes a number, rounded to six decimals; null when it is missing or not finite.
-  package mutating func field(_ name: String, _ value: Double?) {
+  package mutating func field(_ name: JSONKey, _ value: Double?) {
     key(name)
     guard let value, value.isFinite else {
       bytes += "null".utf8
@@ -130,18 +124,18 @@ package struct JSONWriter {
   }
 
   /// Writes a number with all its digits; null when it is missing or not finite.
-  package mutating func field(_ name: String, exact value: Double?) {
+  package mutating func field(_ name: JSONKey, exact value: Double?) {
     key(name)
     bytes += (value.flatMap { $0.isFinite ? Fixed.short($0) : nil } ?? "null").utf8
   }
 
-  package mutating func field(_ name: String, _ value: Bool) {
+  package mutating func field(_ name: JSONKey, _ value: Bool) {
     key(name)
     append(plain: value ? "true" : "false")
   }
 
   /// Writes bytes as text. Bytes that are not UTF-8 are also written in hexadecimal, as the field `bytes`.
-  package mutating func field(_ name: String, payload: UnsafeRawBufferPointer) {
+  package mutating func field(_ name: JSONKey, payload: UnsafeRawBufferPointer) {
     var progress: PayloadProgress? = beginPayload(name)
     while true {
       continuePayload(payload, &progress, by: pieceLength)
@@ -158,7 +152,7 @@ package struct JSONWriter {
   }
 
   /// Begins the same fields, which any writer can continue.
-  package mutating func beginPayload(_ name: String) -> PayloadProgress {
+  package mutating func beginPayload(_ name: JSONKey) -> PayloadProgress {
     key(name)
     bytes.append(UInt8(ascii: "\""))
     return PayloadProgress()
@@ -232,12 +226,16 @@ package struct JSONWriter {
     bytes.append(UInt8(ascii: "}"))
   }
 
-  private mutating func key(_ name: String) {
+  private mutating func key(_ name: JSONKey) {
     if needsComma { bytes.append(UInt8(ascii: ",")) }
     needsComma = true
-    bytes.append(UInt8(ascii: "\""))
-    append(plain: name)
-    bytes.append(UInt8(ascii: "\""))
+    switch name {
+    case .literal(let literal):
+      bytes.append(UInt8(ascii: "\""))
+      literal.withUTF8Buffer { bytes.append(contentsOf: $0) }
+      bytes.append(UInt8(ascii: "\""))
+    case .escaping(let text): quote(text)
+    }
     bytes.append(UInt8(ascii: ":"))
   }
 

@@ -12,7 +12,8 @@ package struct TagError: Error, Equatable, CustomStringConvertible {
 package enum Tags {
   /// Reads a list of `KEY=VALUE`; a value may be empty and may hold more equals signs.
   ///
-  /// - Throws: `TagError` for the first that is not one, a key that is there twice, or too much of them.
+  /// - Throws: `TagError` for the first that is not one, a key that is there twice, a region with control
+  ///   characters, or too much of them.
   package static func parse(_ list: [String]) throws(TagError) -> [String: String] {
     var tags: [String: String] = [:]
     for text in list {
@@ -27,6 +28,10 @@ package enum Tags {
       guard tags.updateValue(String(value), forKey: key) == nil else {
         throw TagError(description: "the tag \(quoted(key)) is given twice")
       }
+    }
+    // Usually the line end of an environment file, which would put this member into a region of its own.
+    if let region = tags["region"], region.utf8.contains(where: { $0 < 0x20 || $0 == 0x7f }) {
+      throw TagError(description: "the region \(quoted(region)) contains control characters: remove them")
     }
     try check(tags)
     return tags

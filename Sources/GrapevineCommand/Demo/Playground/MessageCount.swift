@@ -77,7 +77,7 @@ struct MessageCount {
     object.field("others", members.count { $0 != sender })
     object.field("repeated", repeated)
     object.field("reached") { object in
-      for (member, time) in reached { object.field(member, time) }
+      for (member, time) in reached { object.field(.escaping(member), time) }
     }
   }
 }

@@ -78,7 +78,7 @@ struct PlaygroundNews {
     object.field("isCut", agents.contains(where: \.isAway))
     object.field("away", list: agents.filter(\.isAway).map(\.id))
     object.field("processes") { object in
-      for agent in agents { object.field(agent.id, agent.state) }
+      for agent in agents { object.field(.escaping(agent.id), agent.state) }
     }
   }
 }
