@@ -1,6 +1,9 @@
 # Alerts about clusters of Grapevine, for Prometheus: load them with rule_files. Each job is one cluster.
 #
 # `description` has the likely cause, `action` the next step.
+#
+# increase() misses what an agent counts before its first scrape, after an outage or at a new address. Rules about counters
+# therefore also fire if a counter is above zero and did not have that value 15 minutes ago. last_over_time() bridges failed scrapes.
 
 groups:
   - name: grapevine
@@ -25,7 +28,7 @@ groups:
           severity: critical
         annotations:
           summary: "The agent {{ $labels.instance }} of {{ $labels.job }} is not ready."
-          description: "The agent is running, but it has not joined its cluster or has not received the cluster's tuples yet."
+          description: "The agent is running, but it has not joined its cluster, has not received the cluster's tuples yet, or has a wrong clock."
           action: "On that machine, run 'grapevine info' to see what the agent is waiting for. Check that it can reach a seed listed in --join."
 
       - alert: GrapevineMemberFailed
@@ -72,7 +75,10 @@ groups:
           action: "Read the command's output in the agent's log, fix the cause, and run 'systemctl reload grapevine'."
 
       - alert: GrapevineMessagesLost
-        expr: increase(grapevine_messages_lost_total[15m]) > 0
+        expr: |
+          increase(grapevine_messages_lost_total[15m]) > 0
+            or (grapevine_messages_lost_total > 0
+              unless grapevine_messages_lost_total == last_over_time(grapevine_messages_lost_total[5m] offset 15m))
         labels:
           severity: warning
         annotations:
@@ -101,7 +107,10 @@ groups:
           action: "Check the CPU load on that machine, then check for packet loss. 'grapevine top' shows the agent's traffic."
 
       - alert: GrapevineClockWrong
-        expr: increase(grapevine_tuples_refused_clock_total[15m]) > 0
+        expr: |
+          increase(grapevine_tuples_refused_clock_total[15m]) > 0
+            or (grapevine_tuples_refused_clock_total > 0
+              unless grapevine_tuples_refused_clock_total == last_over_time(grapevine_tuples_refused_clock_total[5m] offset 15m))
         labels:
           severity: warning
         annotations:
@@ -112,8 +121,14 @@ groups:
       - alert: GrapevineDiskFailing
         expr: |
           increase(grapevine_snapshot_failures_total[15m]) > 0
+            or (grapevine_snapshot_failures_total > 0
+              unless grapevine_snapshot_failures_total == last_over_time(grapevine_snapshot_failures_total[5m] offset 15m))
             or increase(grapevine_tuple_store_failures_total[15m]) > 0
+            or (grapevine_tuple_store_failures_total > 0
+              unless grapevine_tuple_store_failures_total == last_over_time(grapevine_tuple_store_failures_total[5m] offset 15m))
             or increase(grapevine_lines_dropped_total[15m]) > 0
+            or (grapevine_lines_dropped_total > 0
+              unless grapevine_lines_dropped_total == last_over_time(grapevine_lines_dropped_total[5m] offset 15m))
         labels:
           severity: critical
         annotations:
@@ -122,14 +137,16 @@ groups:
           action: "On that machine, run 'df -h' for the --data directory and for the log, and free some space. The agent retries automatically."
 
       - alert: GrapevineAcceptsPlain
-        expr: grapevine_accepts_plain == 1 and on (job) max by (job) (grapevine_seals) == 1
+        expr: |
+          (grapevine_accepts_plain == 1 and on (job) max by (job) (grapevine_seals) == 1)
+            or grapevine_open_to_network == 1
         for: 5m
         labels:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} of {{ $labels.job }} accepts unencrypted traffic from hosts without a key."
-          description: "The rollout of encryption is incomplete, or the agent was started at an earlier step of the rollout."
-          action: "Run 'grapevine keys list --all', and advance each member with 'grapevine keys policy STEP', up to require-sealed."
+          description: "The member runs with --insecure, the rollout of encryption is incomplete, or the agent was started at an earlier step of the rollout."
+          action: "Give a member with --insecure a key, as Docs/security.md describes. During a rollout, run 'grapevine keys list --all', and advance each member with 'grapevine keys policy STEP', up to require-sealed."
 
       - alert: GrapevineNearlyFull
         expr: |

@@ -25,7 +25,10 @@ package enum MetricHelp {
   /// The gauges of a member's state.
   package static let state: [(name: String, help: String)] = [
     ("up", "1 if this member has joined or bootstrapped a cluster, otherwise 0."),
-    ("ready", "1 if this member has joined a cluster and received its tuples, otherwise 0."),
+    (
+      "ready",
+      "1 if this member has joined a cluster and received its tuples, otherwise 0. An agent also reports 0 while it shuts down or its clock is wrong."
+    ),
     ("members", "Known members, including this one, by `status`: alive, suspect, failed or left."),
     (
       "local_health",
@@ -49,6 +52,10 @@ package enum MetricHelp {
     ("unapplied_keys", "Keys for which the most recent `--on tuple:` command failed. Agents only."),
     ("seals", "1 if this member encrypts the traffic that it sends, otherwise 0."),
     ("accepts_plain", "1 if this member accepts unencrypted traffic from hosts without a key, otherwise 0."),
+    (
+      "open_to_network",
+      "1 if this member has no key and other machines can reach it, as with `--insecure`. Otherwise 0."
+    ),
     (
       "fill_percent",
       "How full each `table` is that cannot evict entries, such as members or tuples. New entries are refused at 100."

@@ -119,6 +119,53 @@ struct MonitoringTests {
     try metrics.expect([alert])
   }
 
+  private func minutes(_ runs: (value: String, count: Int)...) -> [String] {
+    runs.flatMap { [String](repeating: $0.value, count: $0.count) }
+  }
+
+  @Test(arguments: [
+    ("grapevine_messages_lost_total", "GrapevineMessagesLost"),
+    ("grapevine_tuples_refused_clock_total", "GrapevineClockWrong"),
+    ("grapevine_snapshot_failures_total", "GrapevineDiskFailing"),
+    ("grapevine_tuple_store_failures_total", "GrapevineDiskFailing"),
+    ("grapevine_lines_dropped_total", "GrapevineDiskFailing"),
+  ])
+  func `a fault that a returning agent counts before its first scrape is reported`(
+    name: String, alert: String
+  )
+    throws
+  {
+    let before = minutes(("0", 30), ("stale", 1))
+    for away in [8, 16, 20, 90] {
+      try RecordedMetrics.of(name, ["a": before + minutes(("_", away), ("9", 2))]).expect([alert])
+    }
+    try RecordedMetrics.of(name, ["a": before, "b": minutes(("_", 38), ("9", 2))]).expect([alert])
+    // The alert ends, and a failed scrape does not revive it.
+    for since in 13...16 {
+      try RecordedMetrics.of(name, ["a": minutes(("9", 30), ("stale", 1), ("9", since))]).expect([])
+    }
+  }
+
+  @Test(arguments: ["grapevine_messages_lost_total", "grapevine_snapshot_failures_total"])
+  func `the dashboard counts a fault from before the first scrape, for an hour`(name: String) throws {
+    let file = Repository.root.appending(path: "Monitoring/dashboard.json")
+    let all = expressions(in: try JSONSerialization.jsonObject(with: try Data(contentsOf: file)))
+    let query = try #require(all.first { $0.contains(name) }).replacing("$job", with: "wine")
+    let before = minutes(("0", 70), ("stale", 1))
+    let cases: [([String: [String]], Int)] = [
+      (["a": before + minutes(("_", 90), ("9", 5))], 9),
+      (["a": before, "b": minutes(("_", 78), ("9", 5))], 9),
+      (["a": minutes(("9", 70))], 0),
+    ]
+    for (instances, count) in cases { try RecordedMetrics.of(name, instances).expect(query, [("{}", count)]) }
+  }
+
+  @Test(arguments: [0, 1])
+  func `a member without a key is reported if other machines can reach it`(isOpen: Int) throws {
+    try RecordedMetrics.of("grapevine_open_to_network", ["a": minutes(("\(isOpen)", 10))])
+      .expect(isOpen == 1 ? ["GrapevineAcceptsPlain"] : [])
+  }
+
   @Test func `a member that accepts plain datagrams is reported where others seal`() throws {
     let directory = try TemporaryDirectory()
     let (control, keys) = (directory.file("a"), directory.file("keys"))

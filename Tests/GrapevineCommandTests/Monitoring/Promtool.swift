@@ -85,8 +85,23 @@ struct RecordedMetrics {
     }
   }
 
+  /// Creates metrics with one series for each instance. A value of `_` is a minute without a scrape.
+  static func of(_ name: String, _ instances: [String: [String]]) -> RecordedMetrics {
+    var metrics = RecordedMetrics()
+    for (instance, values) in instances { metrics.add(name, of: instance, values) }
+    metrics.minutes = instances.values.map(\.count).max() ?? 0
+    return metrics
+  }
+
   /// Expects exactly these alerts to fire at the last minute.
   func expect(_ alerts: Set<String>) throws {
+    try expect(
+      #"count by (alertname) (ALERTS{alertstate="firing"} > 0) > bool 0"#,
+      alerts.sorted().map { (#"{alertname="\#($0)"}"#, 1) })
+  }
+
+  /// Expects the result of a query at the last minute.
+  func expect(_ query: String, _ samples: [(labels: String, value: Int)]) throws {
     let directory = try TemporaryDirectory()
     var lines = [
       "rule_files: [\(Repository.root.appending(path: "Monitoring/alerts.yml").path)]", "tests:",
@@ -97,11 +112,11 @@ struct RecordedMetrics {
     }
     lines += [
       "    promql_expr_test:",
-      #"      - expr: count by (alertname) (ALERTS{alertstate="firing"} > 0) > bool 0"#,
+      "      - expr: '\(query)'",
       "        eval_time: \(minutes - 1)m", "        exp_samples:",
     ]
-    for alert in alerts.sorted() {
-      lines += [#"          - labels: '{alertname="\#(alert)"}'"#, "            value: 1"]
+    for (labels, value) in samples {
+      lines += ["          - labels: '\(labels)'", "            value: \(value)"]
     }
     let file = directory.file("test.yml")
     try (lines.joined(separator: "\n") + "\n").write(toFile: file, atomically: true, encoding: .utf8)
