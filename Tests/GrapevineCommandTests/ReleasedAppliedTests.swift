@@ -79,6 +79,8 @@ struct ReleasedAppliedTests {
     let result = try RunningProgram([
       "agent", "--config", file("agent.conf"), "--data", copy.file("data"), "--control",
       copy.file("agent.sock"), "--check",
+      // The settings have `on message`, with which a Redis port needs a password.
+      "--redis", "unix:" + copy.file("redis"),
     ]).finish()
     #expect(result.code == 0, "\(result.error)")
   }

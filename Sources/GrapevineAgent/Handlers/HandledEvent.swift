@@ -47,6 +47,14 @@ struct HandlerOption: Equatable, Sendable {
     guard parts.count == 2, !parts[1].isEmpty else {
       throw AgentCommand.table.failure("--on is \(quoted(text)); it must be EVENT=COMMAND")
     }
+    // A topic or a prefix may contain commas, so a list would pass for one event that never happens.
+    let further: [Substring] = parts[0].split(separator: ",").dropFirst().map {
+      $0.drop(while: \.isWhitespace)
+    }
+    guard !further.contains(where: { HandledEvent(String($0)) != nil }) else {
+      throw AgentCommand.table.failure(
+        "--on has several events, \(quoted(parts[0])): repeat --on EVENT=COMMAND for each event")
+    }
     guard let event = HandledEvent(parts[0]) else {
       throw AgentCommand.table.failure(
         "--on has the event \(quoted(parts[0])); the events are \(HandledEvent.allowed)")

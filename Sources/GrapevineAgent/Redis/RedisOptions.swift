@@ -28,8 +28,8 @@ struct RedisOptions: Sendable {
       name: "--redis-password", placeholder: "FILE", value: .text(default: ""),
       help:
         "Require the password in FILE from Redis clients: 16 or more ASCII characters without spaces. "
-        + "Mandatory if other machines can reach --redis. The file is read at startup, and must be "
-        + "readable only by its owner",
+        + "Mandatory if other machines can reach --redis, and for a TCP port with --on message or --answer. "
+        + "The file is read at startup, and must be readable only by its owner",
       defaultText: "none"),
     Option(
       name: "--redis-min-members", placeholder: "N", value: .integer(2...1_000_000, default: 2),
@@ -67,6 +67,20 @@ struct RedisOptions: Sendable {
     } catch {
       throw AgentCommand.table.failure("\(error)")
     }
+    try checkAccess(
+      handlers: arguments.list("--on").map(HandlerOption.init), answers: arguments.has("--answer"))
+  }
+
+  /// Refuses a port without a password on an agent that runs commands for what it receives. Every user of this machine
+  /// can connect to a loopback port, and the commands run with the agent's privileges.
+  func checkAccess(handlers: [HandlerOption], answers: Bool) throws(UsageError) {
+    guard case .port(let address) = place, passwordFile == nil else { return }
+    let handlesMessages: Bool = handlers.contains { if case .message = $0.event { true } else { false } }
+    guard handlesMessages || answers else { return }
+    throw AgentCommand.table.failure(
+      "--redis \(address.text) admits every user of this machine, and this agent runs commands for "
+        + "\(handlesMessages ? "--on message" : "--answer"): add --redis-password FILE, or use --redis unix:PATH"
+    )
   }
 
   private static func place(_ text: String, hasPassword: Bool) throws(ControlFailure) -> Place {
