@@ -7,7 +7,7 @@ import GrapevinePlatform
 struct ListenClient {
   /// How a connection has ended.
   private enum End {
-    /// Nobody reads the output.
+    /// Nobody reads the output, or the listener is stopping.
     case unread
     /// The agent is too old for the request.
     case refused
@@ -28,9 +28,10 @@ struct ListenClient {
   /// Whether it has listened before, so that it waits for its agent without a timeout.
   private var isReturning: Bool = false
 
-  init(_ arguments: Arguments, path: String) {
+  init(_ arguments: Arguments, path: String, command: ExecCommand?) {
     (self.arguments, self.path) = (arguments, path)
-    (output, cursor) = (ListenOutput(arguments), ListenCursor(from: arguments.text("--from")))
+    output = ListenOutput(arguments, command: command)
+    cursor = ListenCursor(from: arguments.text("--from"))
   }
 
   /// Listens until nobody reads the output.

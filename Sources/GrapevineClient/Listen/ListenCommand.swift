@@ -21,7 +21,7 @@ package enum ListenCommand {
         name: "--exec", placeholder: "COMMAND", value: .text(default: ""),
         help:
           "Run this shell command for each message, one at a time, instead of printing it. The message "
-          + "is on standard input",
+          + "is on standard input. On SIGINT or SIGTERM, a running command has 5 s to finish before it is killed",
         defaultText: "print"),
       Option(
         name: "--history", placeholder: "WHAT", value: .choice(["deliver", "skip"], default: "deliver"),
@@ -104,12 +104,14 @@ package enum ListenCommand {
     where arguments.has("--events") && arguments.has(name) {
       throw table.failure("--events cannot be combined with \(name), which applies to messages")
     }
+    let command: ExecCommand? = arguments.has("--exec") ? ExecCommand(arguments.text("--exec")) : nil
     // Another thread reads and prints; this one waits for a signal.
     Signals.block()
     do {
       let loop = try EventLoop(name: "listen")
-      Task.detached(executorPreference: loop) { _exit(Standard.exitCode(listen(arguments))) }
+      Task.detached(executorPreference: loop) { _exit(Standard.exitCode(listen(arguments, command))) }
       _ = Signals.wait()
+      if let command { finish(command) }
       _exit(ExitCode.success)
     } catch {
       Standard.error("grapevine listen: \(error)\n")
@@ -117,10 +119,19 @@ package enum ListenCommand {
     }
   }
 
-  private static func listen(_ arguments: Arguments) -> Int32 {
+  /// Lets a running command finish, and kills it after a timeout or a second signal. The listening thread exits the
+  /// process as soon as the command has ended, which cuts these waits short.
+  private static func finish(_ command: ExecCommand) {
+    guard command.stop() else { return }
+    _ = Signals.waitForSecond(limit: ExecCommand.stopLimit)
+    command.killRunning()
+    sleep(1)
+  }
+
+  private static func listen(_ arguments: Arguments, _ command: ExecCommand?) -> Int32 {
     do throws(ControlFailure) {
       var client: ListenClient = ListenClient(
-        arguments, path: try MembersCommand.path(of: arguments.text("--agent")))
+        arguments, path: try MembersCommand.path(of: arguments.text("--agent")), command: command)
       try client.run()
       return ExitCode.success
     } catch {

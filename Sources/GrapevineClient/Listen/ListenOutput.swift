@@ -9,7 +9,7 @@ import GrapevineTransport
 /// Prints messages and losses, or runs a command for each message.
 struct ListenOutput {
   private let isJSON: Bool
-  private let command: String?
+  private let command: ExecCommand?
   private let hasHistory: Bool
   /// Whether it skips messages although the user has not asked for that, and has not reported it yet.
   private var mustReportSkipping: Bool
@@ -18,9 +18,9 @@ struct ListenOutput {
   /// Whether the agent has confirmed that it sends all further messages.
   private(set) var hasBegun = false
 
-  init(_ arguments: Arguments) {
+  init(_ arguments: Arguments, command: ExecCommand?) {
     isJSON = arguments.has("--json")
-    command = arguments.has("--exec") ? arguments.text("--exec") : nil
+    self.command = command
     hasHistory = arguments.has("--history") ? arguments.text("--history") == "deliver" : command == nil
     mustReportSkipping = !arguments.has("--history")
     isContinuing = arguments.text("--from") != "now"
@@ -46,7 +46,7 @@ struct ListenOutput {
 
   /// Handles a line.
   ///
-  /// - Returns: False when the output's reader has closed it.
+  /// - Returns: False when the output's reader has closed it, or the listener is stopping.
   /// - Throws: `ControlFailure` when the line is an error or no line of an agent.
   mutating func take(_ line: [UInt8]) throws(ControlFailure) -> Bool {
     // Programs parse the line themselves; only messages and gaps follow.
@@ -71,7 +71,7 @@ struct ListenOutput {
     }
     guard let message = ListenedMessage(value) else { return true }
     guard let command else { return Standard.write(Array((message.text + "\n").utf8), to: 1) }
-    return run(command, message)
+    return command.run(message)
   }
 
   /// Returns whether a line is a message from before the agent joined that is not wanted, and reports the first one.
@@ -89,15 +89,6 @@ struct ListenOutput {
     if value["event"]?.text == "gap", let text = value["text"]?.text {
       warn("gap: \(Terminal.printable(text))")
     }
-  }
-
-  private func run(_ command: String, _ message: ListenedMessage) -> Bool {
-    var isRead = true
-    let end = ShellRun(command: command, environment: message.variables).run(message.payload) {
-      isRead = isRead && Standard.write($0, to: 1)
-    }
-    if let fault = end.fault { Self.warn("the command of --exec failed: \(fault)") }
-    return isRead
   }
 }
 
