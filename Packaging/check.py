@@ -81,8 +81,10 @@ def check_cluster(home: Home) -> None:
         require("Redis clients talk through sealed agents", lambda: "hello" in heard.read_text())
         one.run("tuples", "put", "long", "-", input=value, env=home.variables)
         require("a long tuple arrives", has_tuple)
-        opener: urllib.request.OpenerDirector = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        url: str = one.await_event("page")["url"]
+        opener: urllib.request.OpenerDirector = urllib.request.build_opener(
+            urllib.request.ProxyHandler({}), urllib.request.HTTPCookieProcessor())
+        one.await_event("page")
+        url: str = one.ask("info")[-1]["page"]
         require("the web page is served", lambda: b"<html" in opener.open(url).read())
     compressed: int = one.events("counters")[-1]["bytesAfterCompression"]
     require("the tuple was compressed", lambda: compressed > 0, seconds=0)

@@ -1,5 +1,8 @@
 // The conditions under which a request is answered.
 //
+// The page always needs a token, because other users of this machine can reach its port. Metrics need only a token that the
+// user has set.
+//
 // A foreign web page can make a browser send requests here. It cannot read the answers: none allows another origin to
 // (Fetch Standard, CORS protocol). DNS rebinding gets around that, since a name that means this machine for a moment makes
 // the page and this server one origin. Without a token, the header Host must therefore name this machine. With one, any
@@ -37,6 +40,11 @@ struct AccessRules {
   let port: UInt16
   /// Whether the server has only metrics and probes. These are public unless there is a token.
   var isMetricsOnly: Bool = false
+  /// Whether the server generated the token, because the user set none.
+  var isTokenGenerated: Bool = false
+
+  /// The rules for `/metrics`. A scraper cannot know a generated token, and metrics contain no user data.
+  var forMetrics: AccessRules { isTokenGenerated ? AccessRules(token: nil, names: names, port: port) : self }
 
   /// The name of the cookie. Browsers send the cookies of all ports of a host (RFC 6265, 8.5).
   var cookieName: String { "grapevine-\(port)" }
@@ -70,11 +78,13 @@ struct AccessRules {
       return .allowed
     }
     if let given = request.token, isToken(given) { return .keepsToken }
-    return hasCookie(request.cookie)
-      ? .allowed
-      : .refused(
-        status: 401,
-        reason: "a token is needed: open the page as /?token=SECRET, or send it as a bearer token")
+    guard !hasCookie(request.cookie) else { return .allowed }
+    let remedy: String =
+      isTokenGenerated
+      ? "open the URL that 'grapevine info' prints, or that 'grapevine web' or 'grapevine demo' printed. "
+        + "For a token that survives restarts, set --http-token"
+      : "open the page as /?token=SECRET, or send it as a bearer token"
+    return .refused(status: 401, reason: "a token is needed: \(remedy)")
   }
 
   /// Whether a host is this machine for certain: an address cannot be made to mean another machine.

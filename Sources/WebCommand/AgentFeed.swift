@@ -302,8 +302,10 @@ extension AgentFeed {
       roundTrips.add(nanoseconds: time, of: link["neighbour"]?.text ?? "")
     }
     metrics = [:]
-    view.agent = Array(line)
-    hub.tell("agent", line)
+    // Users save the page and pass the file on, so the page must not receive the URL with the token.
+    let shown: [UInt8] = state["page"]?.text.map { Array(line).replacing($0.utf8, with: []) } ?? Array(line)
+    view.agent = shown
+    hub.tell("agent", shown)
     let known = MemberStatus.allCases.compactMap { state["counts"]?["\($0)"]?.count }.reduce(0, +)
     guard known != view.members.count, let planned = due[.members] else { return }
     due[.members] = min(planned, MonotonicClock.now() + Self.correction)

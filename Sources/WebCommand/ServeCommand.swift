@@ -19,13 +19,19 @@ enum ServeCommand {
     }
     let address: PageAddress = try table.pageAddress(in: arguments, isDemo: isDemo)
     do throws(ControlFailure) {
-      let token: String? = if let file { try PageToken.read(file) } else { nil }
+      let given: String? = if let file { try PageToken.read(file) } else { nil }
+      // Every user of this machine can connect to a loopback port, so the page always needs a token.
+      let generated: String? = given == nil && !isMetricsOnly ? PageToken.generate() : nil
       let place = try listen(at: address, isOfAgent: arguments.has("--exit-at-end"))
       let program = try WebProgram(
         agent: try AgentSearch().path(of: arguments.text("--agent")), place,
-        AccessRules(token: token, names: place.names, port: place.port, isMetricsOnly: isMetricsOnly),
+        AccessRules(
+          token: given ?? generated, names: place.names, port: place.port, isMetricsOnly: isMetricsOnly,
+          isTokenGenerated: generated != nil),
         isPlayground: isDemo, readsInput: arguments.has("--exit-at-end"))
-      tell(place, PageAddress.words(place.url, hasToken: token != nil, isMetricsOnly: isMetricsOnly), isJSON)
+      let access: PageLink.Access =
+        generated.map { .generated($0) } ?? (isMetricsOnly ? .metricsOnly : .tokenFile)
+      tell(place, PageLink(url: place.url, access: access), isJSON)
       return program.run()
     } catch {
       complain(error, isJSON)
@@ -49,14 +55,14 @@ enum ServeCommand {
     }
   }
 
-  private static func tell(_ place: ListeningPlace, _ sentence: String, _ isJSON: Bool) {
+  private static func tell(_ place: ListeningPlace, _ link: PageLink, _ isJSON: Bool) {
     guard isJSON else {
-      _ = Standard.output(sentence + "\n")
+      _ = Standard.output(link.sentence(showsToken: true) + "\n")
       return
     }
     line {
       $0.field("event", "page")
-      $0.field("url", place.url)
+      link.write(to: &$0)
       $0.field("port", place.port)
     }
   }

@@ -79,7 +79,8 @@ extension WebProgram {
     guard !rules.isMetricsOnly || isProbe || request.path == "/metrics" else {
       return .text(404, "this server has --metrics-only: it serves /metrics, /health and /ready")
     }
-    switch rules.verdict(on: Credentials(request), isProbe: isProbe, isSafe: isSafe) {
+    let applicable: AccessRules = request.path == "/metrics" ? rules.forMetrics : rules
+    switch applicable.verdict(on: Credentials(request), isProbe: isProbe, isSafe: isSafe) {
     case .allowed: break
     case .refused(401, let reason):
       return .text(401, reason, headers: [("WWW-Authenticate", #"Bearer realm="grapevine""#)])
@@ -111,10 +112,8 @@ extension WebProgram {
     case "/health": return later(request, within: Self.probeTime) { _ in .text(200, "the agent answers") }
     case "/ready":
       return later(request, within: Self.probeTime) { feed in
-        let lifecycle = feed.state["lifecycle"]?.text ?? "unknown"
-        let isReady = feed.state["ready"]?.truth ?? (lifecycle == "connected")
-        let state = isReady || lifecycle != "connected" ? lifecycle : "tuples are missing"
-        return .text(isReady ? 200 : 503, state)
+        if let fault = AgentHealth.fault(in: feed.state) { return .text(503, fault) }
+        return .text(200, feed.state["lifecycle"]?.text ?? "unknown")
       }
     case "/api/events":
       return hub.hasRoom ? .events : .text(503, "too many pages are open")

@@ -16,7 +16,8 @@ def check_excerpt(block, name):
 
 def fetch(url):
     try:
-        return urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url, timeout=TIMEOUT).read()
+        handlers = urllib.request.ProxyHandler({}), urllib.request.HTTPCookieProcessor()
+        return urllib.request.build_opener(*handlers).open(url, timeout=TIMEOUT).read()
     except OSError:
         return b""
 
@@ -46,11 +47,12 @@ def two_servers_share_a_chat(page, shell, ann, bob):
 
 def messages_arrive_after_a_pause(page, shell, ann, bob):
     pause, top = page.next("sh").splitlines(keepends=True)
+    shell.type(page.quoted("grapevine info --agent 7946") + "\n")
+    link, url = re.search(r"((http://\S+/)\?token=\w+)", shell.status()[0]).groups()
     shell.run(pause)
     shell.type(top)
     shell.read(rf"two\b[^\n]{{0,80}}{page.quoted('failed')}")
-    url = re.search(r"<(http://127\.0\.0\.1:.*?)>", page.text)[1]
-    until(lambda: b"<html" in fetch(url), "the web page")
+    until(lambda: b"<html" in fetch(link), "the web page")
     until(lambda: re.search(rb'"failed"\} 1\n', fetch(url + "metrics")), "the failure in the metrics")
     for line in "are you there?", "lunch at noon":
         ann.type(page.quoted(line) + "\n")

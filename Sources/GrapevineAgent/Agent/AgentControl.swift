@@ -22,6 +22,7 @@ extension Agent {
         of: node, options.node, tuples: options.node.core.tuples, keys: keys, policy: options.keptPolicy,
         tags: tags,
         listeners: listeners, redis: redis.withLock { $0 }, held: held, reloads: reloads,
+        status: AgentStatus(isStopping: { self.isStopping }, pageURL: { self.pageURL.withLock { $0 } }),
         // Sends a signal, so that the agent has a single shutdown path.
         part: {
           self.partNow()
@@ -76,16 +77,14 @@ extension Agent {
     }
     let page = WebPage(
       address: address.text, tokenFile: options.webTokenFile, isMetricsOnly: options.isMetricsOnly,
-      control: path, log: log)
-    let (url, process) = try await page.start()
-    guard options.isJSON else {
-      let hasToken: Bool = options.webTokenFile != nil
-      return log.write(.info, PageAddress.words(url, hasToken: hasToken, isMetricsOnly: page.isMetricsOnly))
-    }
+      control: path, log: log, didStart: { url in self.pageURL.withLock { $0 = url } })
+    let (link, process) = try await page.start()
+    // Other users can often read a log, so the token is only shown on a terminal.
+    guard options.isJSON else { return log.write(.info, link.sentence(showsToken: isatty(2) == 1)) }
     write { output in
       output.object { object in
         object.field("event", "page")
-        object.field("url", url)
+        object.field("url", link.url)
         object.field("process", process)
         object.moment()
       }

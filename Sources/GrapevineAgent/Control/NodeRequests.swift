@@ -13,15 +13,16 @@ extension ControlRequest {
     of node: GossipNode, _ configuration: GossipNode.Configuration = .init(), tuples rules: TupleRules?,
     keys: ClusterKeys? = nil, policy: KeptPolicy = KeptPolicy(), tags: AgentTags? = nil, listeners: Listeners,
     redis: AgentRedis? = nil, held: HeldTuples = HeldTuples(), reloads: ReloadCounts = ReloadCounts(),
+    status: AgentStatus = AgentStatus(),
     part: @escaping @Sendable () async -> Farewell = { Farewell() }, end: @escaping @Sendable () -> Void = {}
   ) -> [ControlRequest] {
     let tags = tags ?? AgentTags(given: configuration.core.membership?.tags ?? [:])
     let own: OwnFiles = OwnFiles(keys: keys?.file, directory: configuration.dataDirectory)
-    return [members(node), watch(node), Self.tags(node, tags), health(node)]
+    return [members(node), watch(node), Self.tags(node, tags), health(node, status)]
       + tuples(of: node, rules: rules, own: own, held: held)
       + talk(of: node) + [question(node, listeners.names), reply(node), listen(listeners), events(listeners)]
       + [Self.keys(keys, policy), clusterKeys(keys, of: node), links(of: node)]
-      + info(of: node, configuration, listeners, redis, reloads)
+      + info(of: node, configuration, listeners, redis, reloads, status)
       + distances(of: node) + [owner(node), keepOpen(held)]
       + memberChanges(of: node, tags: tags, part: part, end: end)
       + (configuration.cut.map { [deaf($0)] } ?? [])
@@ -39,10 +40,10 @@ extension ControlRequest {
     return request
   }
 
-  private static func health(_ node: GossipNode) -> ControlRequest {
+  private static func health(_ node: GossipNode, _ status: AgentStatus) -> ControlRequest {
     ControlRequest(name: "health", usage: "health") { words, answer in
       try Self.check(words, of: "health")
-      let (health, lifecycle) = (await node.members.localHealth, await node.lifecycle)
+      let (health, lifecycle) = (await node.members.localHealth, await status.lifecycle(of: node))
       let (isReady, progress, isCutOff) = (await node.isReady, await node.tupleProgress, await node.isCutOff)
       try await answer.post { writer in
         writer.object { object in

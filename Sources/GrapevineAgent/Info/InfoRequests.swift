@@ -12,19 +12,18 @@ extension ControlRequest {
   /// Returns the requests about the agent. Docs/control-socket.md describes them.
   static func info(
     of node: GossipNode, _ configuration: GossipNode.Configuration, _ listeners: Listeners,
-    _ redis: AgentRedis?, _ reloads: ReloadCounts
+    _ redis: AgentRedis?, _ reloads: ReloadCounts, _ status: AgentStatus
   ) -> [ControlRequest] {
-    [info(node, configuration, listeners.handlers, redis, reloads), counters(node, listeners, redis)]
+    [info(node, configuration, listeners.handlers, redis, reloads, status), counters(node, listeners, redis)]
   }
 
   private static func info(
     _ node: GossipNode, _ configuration: GossipNode.Configuration, _ handlers: Handlers,
-    _ server: AgentRedis?,
-    _ reloads: ReloadCounts
+    _ server: AgentRedis?, _ reloads: ReloadCounts, _ status: AgentStatus
   ) -> ControlRequest {
     ControlRequest(name: "info", usage: "info") { words, answer in
       try Self.check(words, of: "info")
-      let state = await AgentState(node, configuration)
+      let state = await AgentState(node, configuration, status)
       let redis: AgentRedis.Report? = await server?.report
       try await answer.list(state.neighbours) { neighbour, writer in
         writer.object { neighbour.write(to: &$0) }
@@ -36,6 +35,7 @@ extension ControlRequest {
           object.field("unappliedKeys", handlers.unappliedCount)
           object.field("reloads", reloads.succeeded.load(ordering: .acquiring))
           object.field("failedReloads", reloads.failed.load(ordering: .acquiring))
+          if let url = status.pageURL() { object.field("page", url) }
           redis?.writeState(to: &object)
         }
       }
@@ -104,7 +104,7 @@ struct AgentState: Sendable {
   private let fills: [TableFill]
   private let treeReason: TreeReason?
 
-  init(_ node: GossipNode, _ configuration: GossipNode.Configuration) async {
+  init(_ node: GossipNode, _ configuration: GossipNode.Configuration, _ status: AgentStatus) async {
     (self.node, self.configuration) = (node, configuration)
     let members = await node.members.all
     var names: [MemberID: String] = [:]
@@ -122,7 +122,7 @@ struct AgentState: Sendable {
     if lonely != nil { counts.alive += 1 }
     self.counts = counts
     localHealth = await node.members.localHealth
-    lifecycle = await node.lifecycle
+    lifecycle = await status.lifecycle(of: node)
     (isReady, isCutOff) = (await node.isReady, await node.isCutOff)
     progress = await node.tupleProgress
     tuples = await node.tuples.count

@@ -8,7 +8,7 @@ import GrapevinePlatform
 package struct ServedPage {
   package let process: ChildProcess
   /// Where the page is.
-  package let url: String
+  package let link: PageLink
   let port: UInt64
 
   /// Milliseconds for it to begin. Chosen here: far beyond what it needs, also where a name server is slow.
@@ -30,14 +30,14 @@ package struct ServedPage {
       guard poll(&wait, 1, Self.patience) != 0 else { break }
       _ = process.readLines { line in first = first ?? (try? JSONReader.read(line)) }
     }
-    guard let url = first?["url"]?.text else {
+    guard let link = first.flatMap(PageLink.init) else {
       process.signal(SIGKILL)
       process.reap(waiting: true)
       throw ControlFailure(
         first?["error"]?.text ?? "\(path) does not start: \(process.statusText)",
         reason: first?["reason"]?.text)
     }
-    return ServedPage(process: process, url: url, port: first?["port"]?.count ?? 0)
+    return ServedPage(process: process, link: link, port: first?["port"]?.count ?? 0)
   }
 
   /// Waits until it ends; returns how.

@@ -19,6 +19,8 @@ struct WebPage: Sendable {
   /// The agent's control socket.
   let control: String
   let log: AgentLog
+  /// Receives the page's URL at each start of the program, which generates a new token; nil without a page.
+  let didStart: @Sendable (String?) -> Void
 
   /// Seconds until it is started again, which double each time it fails at once. Chosen here.
   private static let pauses = 1...64
@@ -28,7 +30,7 @@ struct WebPage: Sendable {
   /// Starts it; returns where the page is, and the process that serves it.
   ///
   /// - Throws: `ControlFailure` when there can be no page, with what to do.
-  func start() async throws -> (url: String, process: pid_t) {
+  func start() async throws -> (link: PageLink, process: pid_t) {
     let thread = try EventLoop(name: "web")
     let outcome = await withCheckedContinuation { continuation in
       Task.detached(executorPreference: thread) { self.run { continuation.resume(returning: $0) } }
@@ -37,10 +39,10 @@ struct WebPage: Sendable {
   }
 
   /// Looks after the program until this process ends, unless it does not begin.
-  private func run(_ began: (Result<(url: String, process: pid_t), ControlFailure>) -> Void) {
+  private func run(_ began: (Result<(link: PageLink, process: pid_t), ControlFailure>) -> Void) {
     let first: ServedPage
     do throws(ControlFailure) { first = try serve() } catch { return began(.failure(error)) }
-    began(.success((first.url, first.process.pid)))
+    began(.success((first.link, first.process.pid)))
     var (page, pause): (ServedPage?, Int) = (first, Self.pauses.lowerBound)
     // A port that was any free one is to stay the same.
     var again = self
@@ -64,6 +66,8 @@ struct WebPage: Sendable {
   private func serve() throws(ControlFailure) -> ServedPage {
     var arguments: [String] = ["--agent", control, "--http", address, "--exit-at-end", "--json"]
     if isMetricsOnly { arguments.append("--metrics-only") }
-    return try ServedPage.start(arguments + (tokenFile.map { ["--http-token", $0] } ?? []))
+    let page: ServedPage = try .start(arguments + (tokenFile.map { ["--http-token", $0] } ?? []))
+    didStart(page.link.pageURL)
+    return page
   }
 }

@@ -22,12 +22,16 @@ package enum HealthCommand {
     notes: """
       Use this command for health checks of containers and services, and for rolling deploys. An agent is
       not ready while it is joining or receiving the cluster's tuples, so allow time for startup, for
-      example with HEALTHCHECK --start-period or a startupProbe. A ready agent stays ready until it
-      leaves, even if it loses all other members. A rolling deploy should therefore pass --members.
+      example with HEALTHCHECK --start-period or a startupProbe. A ready agent stays ready until its
+      shutdown begins, even if it loses all other members. A rolling deploy should therefore pass --members.
+      For a liveness probe, use 'grapevine info', which succeeds whenever the agent responds.
       """,
     exitCodes: [
       (ExitCode.success, "the agent is ready"),
-      (ExitCode.failure, "the agent is not ready, sees too few members, does not respond, or is not running"),
+      (
+        ExitCode.failure,
+        "the agent is not ready, is shutting down, has a wrong clock, sees too few members, does not respond, or is not running"
+      ),
       (ExitCode.usage, "invalid command line"),
     ],
     example: """
@@ -60,7 +64,9 @@ package enum HealthCommand {
     if least > 1 {
       state += ", \(counted(alive, "member")) alive" + (alive < least ? " of at least \(least)" : "")
     }
+    if let problem = line["problem"]?.text { state += "; \(Terminal.printable(problem))" }
     let text = "\(state); local health \(line["localHealth"]?.count ?? 0)\n"
-    return (text, isReady(line) && max(1, alive) >= least ? ExitCode.success : ExitCode.failure)
+    let passes: Bool = AgentHealth.fault(in: line) == nil && max(1, alive) >= least
+    return (text, passes ? ExitCode.success : ExitCode.failure)
   }
 }

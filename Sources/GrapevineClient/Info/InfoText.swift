@@ -27,6 +27,7 @@ enum InfoText {
       add("tags", Tags.text(tags.compactMapValues(\.text), separator: " "))
     }
     add("state", state(info, now: now))
+    add("problem", info["problem"]?.text)
     add("health", health(info["localHealth"]?.count ?? 0))
     add("members", members(info["counts"]))
     add(
@@ -48,6 +49,7 @@ enum InfoText {
     add("tombstones", removals(info["removals"]))
     add("retained", retention(info))
     add("redis", info["redis"].map { "\($0["address"]?.text ?? ""): \(pairs($0) ?? "")" })
+    add("web page", info["page"]?.text)
     add("data", info["data"]?.text)
     add(
       "member", [info["id"]?.text, info["member"]?.text].compactMap { $0 }.joined(separator: ", instance "))

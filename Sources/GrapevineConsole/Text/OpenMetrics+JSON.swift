@@ -6,7 +6,8 @@ extension OpenMetrics {
   /// Adds the gauges in an answer to `info`.
   package mutating func addState(_ info: JSONValue) {
     addState(
-      isUp: info["lifecycle"]?.text == "connected", isReady: info["ready"]?.truth,
+      isUp: info["lifecycle"]?.text == "connected",
+      isReady: info["ready"].map { _ in AgentHealth.fault(in: info) == nil },
       members: { info["counts"]?["\($0)"]?.count ?? 0 },
       number: { info[$0]?.count ?? info[$0]?.truth.map { $0 ? 1 : 0 } })
     for (path, value) in Self.numbers(of: info["waiting"] ?? .null) { addGauge(["waiting"] + path, value) }

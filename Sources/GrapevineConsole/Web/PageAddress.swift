@@ -26,7 +26,7 @@ package struct ServerOption: Sendable {
 package struct PageAddress: Sendable {
   /// The protection of the page against other machines.
   package enum Guard: Sendable {
-    /// Nothing, so they must not reach it.
+    /// No secret that other machines know, so they must not reach it.
     case none
     case token
     /// The server has `--metrics-only`, so it serves nothing that needs protection.
@@ -94,12 +94,6 @@ package struct PageAddress: Sendable {
   package func url(port: UInt16) -> String {
     let isEverywhere = numeric.map { $0.ipv4 == 0 || $0.high | $0.low == 0 } ?? false
     return "http://\(isEverywhere ? InterfaceAddress.outward ?? "127.0.0.1" : host):\(port)/"
-  }
-
-  /// Returns a sentence with the URL of the page, or of the metrics.
-  package static func words(_ url: String, hasToken: Bool, isMetricsOnly: Bool) -> String {
-    guard !isMetricsOnly else { return "the metrics are at \(url)metrics" }
-    return "the web page is at \(url)" + (hasToken ? "?token=SECRET, with the secret of --http-token" : "")
   }
 }
 

@@ -4,10 +4,15 @@ import GrapevineCore
 import GrapevinePlatform
 import GrapevineTransport
 
-/// Reads the file of `--http-token` or `--redis-password`.
+/// Reads the file of `--http-token` or `--redis-password`, or generates a token.
 package enum PageToken {
   /// Bytes of the file that are read. Chosen here: far beyond one line.
   private static let limit = 4_096
+
+  /// Returns a new secret of 128 bits from the system's cryptographic generator.
+  package static func generate() -> String {
+    Hexadecimal.text((0..<16).map { _ in UInt8.random(in: .min ... .max) })
+  }
 
   /// Returns the secret, which is the only line of a file that others can neither read nor replace.
   package static func read(_ path: String, for option: ServerOption = .http) throws(ControlFailure) -> String

@@ -29,7 +29,7 @@ extension CommandLineTable {
         help:
           "Require the secret in this file, of at least \(shortestToken) characters, in every request. "
           + "The file must be readable only by its owner",
-        defaultText: "none"),
+        defaultText: "a generated token for the page, and none for metrics"),
       .metricsOnly, .agent,
       Option(name: "--exit-at-end", value: .flag, help: "Exit when standard input ends"),
       Option(
@@ -40,7 +40,8 @@ extension CommandLineTable {
         name: "--json", value: .flag, help: "Print the page's address, or the error, as a JSON object"),
     ],
     notes: """
-      Open http://HOST:PORT/, or http://HOST:PORT/?token=SECRET if you use a token. Prometheus scrapes
+      Open the URL that this command prints. Its token is new at each start, and keeps other users of this
+      machine out. With --http-token, open http://HOST:PORT/?token=SECRET, and let Prometheus scrape
       /metrics with the header "Authorization: Bearer SECRET". /health and /ready respond with status 200
       or 503. See Docs/monitoring.md.
       """,

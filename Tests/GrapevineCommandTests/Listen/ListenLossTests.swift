@@ -104,9 +104,7 @@ struct ListenLossTests {
 
   @Test func `a large message that fails is reported by the command and by the page`() throws {
     let agents = try Agents(["--message-limit", "300000", "--http", "127.0.0.1:0"], hasData: false)
-    let urls = agents.receiver.printed.compactMap { $0["url"]?.text }
-    let url = try #require(urls.first)
-    let page = try TestBrowser.events(port: UInt16(try #require(URL(string: url)?.port)))
+    let page = try PageVisitor(agent: agents.path).events()
     let listener = try RunningProgram(["listen", "--agent", agents.path])
     #expect(listener.nextLine(of: listener.error) == "listening")
     #expect(
@@ -216,9 +214,8 @@ struct ListenLossTests {
   @Test func `a page that outlives its agent shows the restart, and what the agent has fetched`() throws {
     let agents = try Agents(["--topic", "news"])
     let web = try RunningProgram(["web", "--agent", agents.path, "--http", "127.0.0.1:0"])
-    let line = try #require(web.line(with: "the web page is at http://127.0.0.1:"))
-    let port = try #require(UInt16(line.split(separator: ":").last?.dropLast() ?? ""))
-    let page = try TestBrowser.events(port: port)
+    let visitor = try PageVisitor(web.line(with: "the web page is at http://127.0.0.1:"))
+    let page = try visitor.events()
     try agents.broadcast("here")
     // The page may have it as a past message.
     while let line = page.line(), !line.contains(#""payload":"here""#) {}

@@ -12,7 +12,7 @@ struct BrowserTests {
     .enabled(if: Chromium.path != nil, "there is no Chromium: apt-get install chromium"))
   func browser() throws {
     let web = try WebAgent()
-    let page = try Chromium("http://127.0.0.1:\(web.port)/")
+    let page = try Chromium(web.visitor.url)
     #expect(try page.shows("watched", in: "#member-list"))
     let name = "<img src=x onerror=\"document.title='taken'\">"
     func start() throws -> WatchedAgent { try WatchedAgent(["--name", name], join: web.address) }

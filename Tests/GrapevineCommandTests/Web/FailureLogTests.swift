@@ -55,13 +55,13 @@ struct FailureLogTests {
   func late() throws {
     let first = try WebAgent()
     let second = try WatchedAgent(["--name", "second"], join: first.address)
-    let page = try TestBrowser.events(port: first.port)
+    let page = try first.visitor.events()
     _ = try #require(try page.event("member") { $0["name"]?.text == "second" })
     second.signal(SIGKILL)
     _ = try #require(try page.event("member") { $0["change"]?.text == "failed" })
     let late = try WebAgent(["--name", "late"], join: first.address)
     let id = StableID(name: "watched").description
-    let links = try TestBrowser.events(port: late.port).event("links") { $0["failures"]?[id] != nil }
+    let links = try late.visitor.events().event("links") { $0["failures"]?[id] != nil }
     let failures = MemberFailure.list(.object(["failures": links?["failures"]?[id] ?? .null]), now: 0)
     #expect(failures.first?.name == "second" && failures.first?.failed != nil)
     late.end()

@@ -64,7 +64,7 @@ final class PlayedPage {
   /// Opens the page of a cluster whose first member is the watched one.
   init(_ names: String..., isDemo: Bool = false) throws {
     web = try WebAgent()
-    page = try Chromium("http://127.0.0.1:\(web.port)/", before: Self.server)
+    page = try Chromium(web.visitor.url, before: Self.server)
     #expect(try blockUntil { try page.text("Boolean(document.querySelector('.figure'))") == "true" })
     let list = names.map { "'\($0)'" }.joined(separator: ",")
     try run("begin(\(isDemo), \(list))")

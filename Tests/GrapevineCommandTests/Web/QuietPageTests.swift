@@ -64,7 +64,7 @@ struct QuietPageTests {
     let web = try WebAgent(join: try first.address())
     #expect(web.agent.wait { $0.contains { $0["change"]?.text == "joined" } })
     let hide = "Object.defineProperty(document, 'hidden', { value: true })"
-    let page = try Chromium("http://127.0.0.1:\(web.port)/", before: hide)
+    let page = try Chromium(web.visitor.url, before: hide)
     #expect(try blockUntil { try web.get("/api/status").body.contains(#""failedElsewhere":1"#) })
     #expect(try blockUntil { try page.text("document.title") == "(1 failed) Grapevine" })
     #expect(
@@ -78,10 +78,10 @@ struct QuietPageTests {
   @Test("more pages than a browser has connections are live one after the other")
   func tabs() throws {
     let web = try WebAgent()
-    let browser = try Chromium("http://127.0.0.1:\(web.port)/")
+    let browser = try Chromium(web.visitor.url)
     for _ in 0..<8 {
       #expect(try browser.shows("1 member, alive", in: "#summary"))
-      try browser.open("http://127.0.0.1:\(web.port)/")
+      try browser.open(web.visitor.url)
     }
     #expect(try browser.shows("1 member, alive", in: "#summary"))
     browser.close()

@@ -10,31 +10,28 @@ struct WebAgent {
   let directory: TemporaryDirectory
   let agent: WatchedAgent
   let address: String
-  let port: UInt16
+  let visitor: PageVisitor
 
   init(_ more: [String] = [], join: String? = nil) throws {
     directory = try TemporaryDirectory()
     agent = try WatchedAgent(
       ["--name", "watched", "--http", "127.0.0.1:0"] + more, join: join, control: directory.file("a.sock"))
     address = try agent.address()
-    port = try Self.port(of: agent)
+    _ = agent.wait { $0.contains { $0["event"]?.text == "page" } }
+    let url = agent.printed.last { $0["event"]?.text == "page" }?["url"]?.text
+    visitor =
+      try more.contains("--metrics-only") ? PageVisitor(url) : PageVisitor(agent: directory.file("a.sock"))
     // One that founds a cluster is its member a moment after it listens.
     if join == nil { #expect(agent.wait { $0.contains { $0["state"]?.text == "connected" } }) }
   }
 
-  /// The port of the page, once the agent has told it.
-  private static func port(of agent: WatchedAgent) throws -> UInt16 {
-    _ = agent.wait { $0.contains { $0["event"]?.text == "page" } }
-    let url = try #require(agent.printed.last { $0["event"]?.text == "page" }?["url"]?.text)
-    return try #require(URL(string: url)?.port.flatMap { UInt16(exactly: $0) })
-  }
-
+  var port: UInt16 { visitor.port }
   var control: String { directory.file("a.sock") }
 
   func get(_ path: String, method: String = "GET", _ headers: [String: String] = [:]) throws
     -> TestBrowser.Answer
   {
-    try TestBrowser.get(path, port: port, method: method, headers)
+    try visitor.get(path, method: method, headers)
   }
 
   /// Waits until a probe succeeds. It fails rightly while the agent needs 0.9 s to answer.

@@ -30,18 +30,24 @@ struct WebEndToEndTests {
     #expect(wrong.status == 405 && wrong.headers["allow"] == "GET, HEAD")
     let long = String(repeating: "a", count: 70_000)
     #expect(try TestBrowser.get("/metrics", port: web.port, method: "POST", body: long).status == 413)
-    #expect(try web.get("/", ["Host": "evil.example"]).status == 403)
-    #expect(try web.get("/api/events", ["Origin": "http://evil.example"]).status == 403)
+    // A foreign page has no token, and cannot read the metrics, which need none.
+    for headers in [["Host": "evil.example"], ["Origin": "http://evil.example"]] {
+      #expect(try TestBrowser.get("/api/events", port: web.port, headers).status == 401)
+      #expect(try TestBrowser.get("/metrics", port: web.port, headers).status == 403)
+    }
     web.end()
   }
 
   @Test func `without epoll, as on a Mac, the page and its metrics are served`() throws {
+    let directory = try TemporaryDirectory()
     let agent = try RunningProgram(
-      ["agent", "--bind", "127.0.0.1:0", "--http", "127.0.0.1:0", "--json"],
+      [
+        "agent", "--bind", "127.0.0.1:0", "--http", "127.0.0.1:0", "--json", "--control", directory.file("a"),
+      ],
       environment: ["GRAPEVINE_NO_EPOLL": "1"])
     let url = try #require(agent.line(with: "\"page\"")?.firstMatch(of: #/127\.0\.0\.1:(\d+)/#))
     let port = try #require(UInt16(url.output.1))
-    #expect(try TestBrowser.get("/", port: port).status == 200)
+    #expect(try PageVisitor(agent: directory.file("a")).get("/").status == 200)
     #expect(
       try blockUntil {
         try TestBrowser.get("/metrics", port: port).body.contains("grapevine_deliveries_total")
@@ -92,7 +98,7 @@ struct WebEndToEndTests {
   @Test("the page is notified of members that join, fail and return, of messages, tuples and links")
   func events() throws {
     let web = try WebAgent()
-    let page = try TestBrowser.events(port: web.port)
+    let page = try web.visitor.events()
     let reset = try #require(try page.event("reset"))
     #expect(reset["demo"] == .bool(false) && reset["version"]?.text == Release.version)
     let own = try #require(try page.event("member") { $0["name"]?.text == "watched" })
@@ -114,7 +120,7 @@ struct WebEndToEndTests {
     let second = try other()
     #expect(try page.event("member") { $0["change"]?.text == "joined" }?["id"]?.text == id)
     // Earlier changes stand at the beginning of a page that is opened later.
-    let later = try TestBrowser.events(port: web.port)
+    let later = try web.visitor.events()
     #expect(try later.event("past") { $0["data"]?["change"]?.text == "failed" }?["data"]?["id"]?.text == id)
     let message = try #require(try later.event("past") { $0["event"]?.text == "message" })
     #expect(message["data"]?["payload"]?.text == "</script>")
@@ -137,7 +143,7 @@ struct WebEndToEndTests {
   func early() throws {
     // Nobody listens where it looks for its contact.
     let web = try WebAgent(["--join-timeout", "forever"], join: "127.0.0.1:9")
-    let page = try TestBrowser.events(port: web.port)
+    let page = try web.visitor.events()
     _ = try #require(try page.event("present"))
     let other = try WatchedAgent(["--name", "other"], join: web.address)
     var left: Set = ["watched", "other joined"]
@@ -148,6 +154,30 @@ struct WebEndToEndTests {
     #expect(last != nil, "not told: \(left)")
     other.signal(SIGKILL)
     web.end()
+  }
+
+  @Test func `by default, only users of the control socket can open the page, and metrics stay open`() throws
+  {
+    let web = try WebAgent()
+    #expect(try RunningProgram(["tuples", "put", "--agent", web.control, "k", "hunter2"]).finish().code == 0)
+    for path in ["/", "/api/events", "/api/status", "/api/tuples?key=k", "/metrics/../api/tuples?key=k"] {
+      let answer = try TestBrowser.get(path, port: web.port)
+      #expect(answer.status == 401 && answer.body.contains("'grapevine info'"), "\(path)")
+    }
+    for path in ["/metrics", "/health", "/ready"] {
+      #expect(try blockUntil { try TestBrowser.get(path, port: web.port).status == 200 }, "\(path)")
+    }
+    let token = try #require(web.visitor.url.split(separator: "=").last.map(String.init))
+    let cookie = try #require(try TestBrowser.get("/?token=" + token, port: web.port).headers["set-cookie"])
+    let header = ["Cookie": String(cookie.prefix { $0 != ";" })]
+    #expect(try TestBrowser.get("/api/tuples?key=k", port: web.port, header).body.contains("hunter2"))
+    // Neither a saved page nor a log may contain the token.
+    let state = try #require(try web.visitor.events().event("agent"))
+    #expect(token.count == 32 && !"\(state)".contains(token) && !"\(web.agent.printed)".contains(token))
+    web.end()
+    let logged = try RunningProgram(["agent", "--bind", "127.0.0.1:0", "--http", "127.0.0.1:0"])
+    #expect(logged.line(with: "the web page is at", of: logged.error)?.contains("token=") == false)
+    logged.terminate()
   }
 
   @Test("with a token, a page is opened with it once, and monitoring sends it each time")
@@ -179,10 +209,10 @@ struct WebEndToEndTests {
     let agent = try WatchedAgent(control: directory.file("a.sock"))
     _ = try agent.address()
     let web = try RunningProgram(["web", "--agent", directory.file("a.sock"), "--http", "127.0.0.1:0"])
-    let line = try #require(web.line(with: "the web page is at http://127.0.0.1:"))
-    let port = try #require(UInt16(line.split(separator: ":").last?.dropLast() ?? ""))
-    #expect(try blockUntil { try TestBrowser.get("/ready", port: port).status == 200 })
-    let page = try TestBrowser.events(port: port)
+    let visitor = try PageVisitor(web.line(with: "the web page is at http://127.0.0.1:"))
+    #expect(try blockUntil { try visitor.get("/ready").status == 200 })
+    #expect(try TestBrowser.get("/api/tuples?prefix=", port: visitor.port).status == 401)
+    let page = try visitor.events()
     _ = try #require(try page.event("present"))
     // A dead agent is told again and again, and to new pages with its last state.
     let death = UInt64(Date().timeIntervalSince1970 * 1_000)
@@ -192,9 +222,9 @@ struct WebEndToEndTests {
       let since = try #require(try page.event("silence")?["since"]?.count)
       #expect(since + 2_000 > death && since < death + 2_000)
     }
-    let later = try TestBrowser.events(port: port)
+    let later = try visitor.events()
     #expect(try later.event("silence")?["since"] != nil)
-    #expect(try TestBrowser.get("/health", port: port).status == 503)
+    #expect(try visitor.get("/health").status == 503)
     let next = try WatchedAgent(control: directory.file("a.sock"))
     #expect(try page.event("silence") { $0["since"] == nil } != nil)
     web.terminate()
@@ -303,10 +333,11 @@ struct WebEndToEndTests {
   func lives() throws {
     let web = try WebAgent()
     let program = try #require(web.agent.printed.last { $0["event"]?.text == "page" }?["process"]?.count)
-    let page = try TestBrowser.events(port: web.port)
+    let page = try web.visitor.events()
     kill(pid_t(program), SIGKILL)
     #expect(try page.event("nothing") == nil)
     #expect(blockUntil { (try? web.get("/health").status) == 200 })
+    #expect(try blockUntil { try PageVisitor(agent: web.control).get("/").status == 200 })
     web.agent.signal(SIGKILL)
     #expect(web.agent.finish().error.contains("the web server exited (signal 9)"))
     #expect(blockUntil { (try? TestBrowser(port: web.port)) == nil })

@@ -13,13 +13,13 @@ struct WebLoadTests {
     var clients: [TestBrowser] = []
     for _ in 0..<200 {
       let client = try TestBrowser(port: web.port)
-      client.ask("/api/events", port: web.port)
+      client.ask("/api/events", port: web.port, web.visitor.authorization)
       clients.append(client)
       let half = try TestBrowser(port: web.port)
       half.send("GET /metrics HTTP/1.1\r\nHost: 127.0.0.1")
       clients.append(half)
     }
-    let page = try TestBrowser.events(port: web.port)
+    let page = try web.visitor.events()
     _ = try #require(try page.event("present"))
     // More than all that they are sent has room for on the way.
     let text = String(repeating: "a", count: 1_000)
@@ -48,7 +48,7 @@ struct WebLoadTests {
   @Test("messages that arrive faster than people read are counted, and not shown")
   func manyMessages() throws {
     let web = try WebAgent()
-    let page = try TestBrowser.events(port: web.port)
+    let page = try web.visitor.events()
     _ = try #require(try page.event("present"))
     let sender = try RunningProgram([
       "agent", "--bind", "127.0.0.1:0", "--join", web.address, "--control", "none",
@@ -67,13 +67,14 @@ struct PlaygroundTests {
   @Test("buttons kill, start, pause and cut real members; other pages cannot press them")
   func buttons() throws {
     let demo = try RunningProgram(["demo", "--http", "127.0.0.1:0", "--nodes", "4", "--rate", "0.01"])
-    let line = try #require(demo.line(with: "http://"))
-    let url = try #require(line.split(separator: " ").last.flatMap { URL(string: String($0)) })
-    let port = try #require(url.port.flatMap { UInt16(exactly: $0) })
-    let page = try TestBrowser.events(port: port)
+    let visitor = try PageVisitor(demo.line(with: "http://"))
+    let stranger = try TestBrowser.get(
+      "/api/demo", port: visitor.port, method: "POST", ["X-Grapevine": "demo"], body: #"{"do":"add"}"#)
+    #expect(stranger.status == 401)
+    let page = try visitor.events()
     #expect(try page.event("reset")?["demo"] == .bool(true))
     func press(_ body: String, _ headers: [String: String] = ["X-Grapevine": "demo"]) throws -> String {
-      try TestBrowser.get("/api/demo", port: port, method: "POST", headers, body: body).body
+      try visitor.get("/api/demo", method: "POST", headers, body: body).body
     }
     var ids: [String: String] = [:]
     while ids.count < 4, let member = try page.event("member") {
@@ -98,13 +99,13 @@ struct PlaygroundTests {
     #expect(try press(#"{"do":"cut","members":["\#(other)"]}"#).hasPrefix(#"{"done":true,"#))
     #expect(try change(["failed"], of: other))
     // A page that is opened during a cut knows how the other side sees it.
-    let late = try TestBrowser.events(port: port)
+    let late = try visitor.events()
     #expect(try late.event("side") { $0["member"]?.text == other } != nil)
     #expect(try press(#"{"do":"add"}"#).contains("heal the network first"))
     #expect(try press(#"{"do":"heal"}"#).hasPrefix(#"{"done":true,"#))
     #expect(try change(["merged", "recovered", "joined"], of: other))
     // Which of the two events comes first is up to the agents.
-    let second = try TestBrowser.events(port: port)
+    let second = try visitor.events()
     _ = try #require(try second.event("present"))
     #expect(try press(#"{"do":"send","member":"\#(other)","text":"hello"}"#).hasPrefix(#"{"done":true,"#))
     #expect(try page.event("message") { $0["payload"]?.text == "hello" }?["name"]?.text == "riesling")
@@ -117,6 +118,6 @@ struct PlaygroundTests {
     #expect(try press("no JSON").contains("error") && press(#"{"do":"fly"}"#).contains("error"))
     demo.send(SIGINT)
     #expect(demo.finish().code == 130)
-    #expect(blockUntil { (try? TestBrowser(port: port)) == nil })
+    #expect(blockUntil { (try? TestBrowser(port: visitor.port)) == nil })
   }
 }

@@ -42,8 +42,9 @@ final class Playground {
     }
     let page = try openPage()
     for _ in 1..<count { try add() }
+    let url: String = page.link.pageURL ?? page.link.url
     Standard.output(
-      "\(count) agents run on this machine, and their page is at \(page.url)\nCommands reach them "
+      "\(count) agents run on this machine, and their page is at \(url)\nCommands reach them "
         + "with --agent \(agents[0].control)\nCtrl-C stops all of them.\n")
     while page.process.output >= 0 {
       try turn()
