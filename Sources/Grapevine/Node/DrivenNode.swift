@@ -198,20 +198,29 @@ public final class DrivenNode {
   /// - Parameters:
   ///   - payload: Up to `largeLimit` bytes.
   ///   - topic: Up to 255 bytes of UTF-8; none for a message to all members.
-  ///   - order: Its order relative to other ordered messages. Only the reliable level supports orders other
-  ///     than `.unordered`.
+  ///   - order: Its order relative to other ordered messages; per-sender order by default. Only the reliable
+  ///     level supports orders other than `.unordered`.
   ///   - level: The delivery guarantee: `.reliable` messages are repaired when they are lost.
   /// - Returns: Its sequence number.
   /// - Throws: `BroadcastError`; with `wouldBlock`, receive and send before retrying.
   @discardableResult
   public func broadcast(
-    _ payload: UnsafeRawBufferPointer, topic: String = "", order: MessageOrder = .unordered,
+    _ payload: UnsafeRawBufferPointer, topic: String = "", order: MessageOrder = .fifo,
     level: DeliveryLevel = .reliable
   ) throws(BroadcastError) -> UInt64 {
     try Array(topic.utf8).withRawBytes { topic throws(BroadcastError) in
       try driver.broadcast(
         payload, Outbox.Handling(level: level, order: order, topic: topic), now: MonotonicClock.now())
     }
+  }
+
+  /// Queues a message at a delivery level, in per-sender order if the level is `.reliable`. Best-effort messages
+  /// are unordered. See ``broadcast(_:topic:order:level:)``.
+  @discardableResult
+  public func broadcast(_ payload: UnsafeRawBufferPointer, topic: String = "", level: DeliveryLevel)
+    throws(BroadcastError) -> UInt64
+  {
+    try broadcast(payload, topic: topic, order: level.defaultOrder, level: level)
   }
 
   /// Cancels a large message. This node's own is cancelled wherever it is incomplete; another member's only

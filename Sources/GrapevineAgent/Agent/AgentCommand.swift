@@ -114,14 +114,14 @@ package enum AgentCommand {
         name: "--http", placeholder: "[HOST:PORT]", value: .text(default: ""),
         help:
           "Serve a read-only web page of the cluster, and the endpoints /metrics, /health and /ready. "
-          + "Without a value, listens at \(WebCommand.address)",
+          + "Without a value, listens at \(WebCommand.address). 'grapevine info' prints the page's URL",
         defaultText: "none", alone: WebCommand.address),
       Option(
         name: "--http-token", placeholder: "FILE", value: .text(default: ""),
         help:
           "Require the secret in FILE for web requests. Mandatory if other machines can reach --http, "
           + "unless you set --metrics-only. The file must be readable only by its owner",
-        defaultText: "none"),
+        defaultText: "a generated token for the page, and none for metrics"),
       .metricsOnly,
       Option(
         name: "--answer", placeholder: "COMMAND", value: .text(default: ""),
@@ -187,6 +187,9 @@ package enum AgentCommand {
         name: "--level", placeholder: "LEVEL",
         value: .choice(["reliable", "best-effort"], default: "reliable"),
         help: "The delivery guarantee for lines of standard input: reliable or best-effort"),
+      Option(
+        name: "--order", placeholder: "ORDER", value: .choice(["fifo", "causal", "none"], default: "fifo"),
+        help: "The delivery order for reliable lines of standard input, as for 'grapevine send'"),
       Option(
         name: "--overlay", placeholder: "KIND",
         value: .choice(["hyparview", "scamp", "full"], default: "hyparview"),
@@ -393,6 +396,7 @@ package enum AgentCommand {
     }
     guard !arguments.has("--check") else {
       let sandbox: ServiceSandbox? = .ofService(with: arguments.list("--config"))
+      sandbox?.adoptEnvironment()
       return AgentCheck(try read(arguments, lines, within: sandbox?.memory), in: sandbox).run()
     }
     let options = try read(arguments, lines)

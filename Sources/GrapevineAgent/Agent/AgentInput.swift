@@ -34,7 +34,7 @@ enum AgentInput {
         if sequence == 0, let mark = mark(of: line) { await agent.tookMarkedLine(mark) }
         let at = MonotonicClock.now().nanoseconds
         do {
-          try await node.broadcast(line, level: options.level)
+          try await node.broadcast(line, order: options.order, level: options.level)
         } catch {
           return
         }

@@ -29,7 +29,8 @@ extension AgentCommand {
     OptionGroup(
       "Messages and memory",
       [
-        "--level", "--history", "--message-limit", "--keep", "--no-saved-log", "--leave-slow-after",
+        "--level", "--order", "--history", "--message-limit", "--keep", "--no-saved-log",
+        "--leave-slow-after",
         "--memory",
       ]),
     OptionGroup(

@@ -15,6 +15,7 @@ struct AgentOptions: Sendable {
   var node: GossipNode.Configuration
   var contacts: [String]
   var level: DeliveryLevel
+  var order: MessageOrder
   /// The topics that the agent subscribes to.
   var topics: [String]
   var exitsAtEnd: Bool
@@ -111,6 +112,7 @@ struct AgentOptions: Sendable {
     Self.setTransport(of: &node, arguments)
     contacts = arguments.list("--join")
     level = arguments.text("--level") == "reliable" ? .reliable : .bestEffort
+    order = level == .reliable ? DirectWords.order(named: arguments.text("--order")) ?? .fifo : .unordered
     exitsAtEnd = arguments.has("--exit-at-end")
     isJSON = arguments.has("--json")
     compresses = arguments.has("--compress")
