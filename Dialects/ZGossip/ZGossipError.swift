@@ -23,6 +23,7 @@ public enum ZGossipError: Error, Equatable, Sendable, CustomStringConvertible {
     case .tuple(.conditionFailed(let present?)): "the key has another value, of version \(present)"
     case .tuple(.membershipNeeded):
       "zgossip has no members that a tuple could be bound to: give it a lifetime"
+    case .tuple(.clockWrong(let lead)): TupleError.clockWrong(lead: lead).description
     case .tuple(.disabled), .tuple(.notReady), .tuple(.ended): "the node has ended"
     }
   }

@@ -21,7 +21,7 @@ __all__ = [
     "Node", "Question", "Stream", "Truncated", "Unavailable", "Unconfirmed", "connect", "start",
 ]
 
-__version__: str = "0.9.0"
+__version__: str = "0.10.0"
 
 
 class Stream(Generic[Event]):

@@ -73,6 +73,8 @@ class Keeper:
             return str(error)
         if self._process:
             self._process.remember(health)
+        if "problem" in health[-1]:
+            return str(health[-1]["problem"])
         if health[-1].get("cutOff"):
             return "the agent reaches no other member"
         self._link.has_warned = False

@@ -30,7 +30,7 @@ public actor GossipNode {
     public var core: Counters
     /// The transport's counters.
     public var transport: TransportCounters
-    /// The number of messages dropped because your program had never started to read messages.
+    /// The number of broadcasts and requests dropped because their queue was full and your program had no loop to read them.
     public var unread: UInt64
     /// The number of messages that your program missed because it had stopped reading. `events()` reports
     /// which messages were missed.
@@ -65,8 +65,8 @@ public actor GossipNode {
   public nonisolated let identity: MemberID
   /// The address that the node is bound to. If you bound to port 0, it contains the port that was picked.
   public nonisolated let localEndpoint: Endpoint
-  /// The maximum payload size, in bytes, of a broadcast that fits into one datagram. Larger broadcasts are
-  /// fragmented.
+  /// The maximum payload size, in bytes, of an unordered broadcast that fits into one datagram. Larger
+  /// broadcasts are fragmented. For the default order, see ``orderedPayloadLimit``.
   public nonisolated let payloadLimit: Int
   /// The maximum payload size of any message, in bytes.
   public nonisolated let largeLimit: Int
@@ -264,7 +264,7 @@ extension GossipNode {
   /// - Returns: `false` if the node left before it was ready, or if the task was cancelled.
   @discardableResult
   public func waitUntilReady() async -> Bool {
-    await waitForReadiness { _ in true }
+    await waitForReadiness { !$0.driver.node.isReady }
     return isReady
   }
 

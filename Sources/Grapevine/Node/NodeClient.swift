@@ -99,7 +99,8 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
     keeper: SnapshotKeeper?, tupleKeeper: TupleKeeper?, signer: (any FactAuthority)?, log: NodeLog?
   ) throws(ConfigurationError) {
     (self.log, notices) = (log, Feed(log: log))
-    inbox = Inbox(notices: notices)
+    // A memory budget has no share for longer queues.
+    inbox = Inbox(notices: notices, byteLimit: configuration.memoryBudget == nil ? Inbox.defaultByteLimit : 0)
     driver = try NodeDriver(
       configuration: configuration, transport: transport, advertised: advertised, keeper: keeper,
       tupleKeeper: tupleKeeper, signer: signer)
@@ -168,7 +169,10 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
     if isLeaveWanted { leaveWhenSent() }
     wait.deadline = min(driver.nextDeadline, directInbox.nextDeadline)
     if isLeaveWanted { wait.deadline = min(wait.deadline, leaveLatest) }
-    if reminder.takeIfDue(now: start) { remindOfJoining() }
+    if reminder.takeIfDue(now: start) {
+      notices.send(Notice(.notJoined))
+      readiness.wake()
+    }
     wait.deadline = min(wait.deadline, min(joinLatest, reminder.deadline))
     if let search { wait.deadline = min(wait.deadline, search.deadline) }
     wait.wantsReadable = !mustHold
@@ -284,7 +288,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
   private func deliver() {
     let isFull = inbox.isFull
     feed.injectedLoss?.apply(to: driver)
-    if !isFull, missed != nil { reportMissed() }
+    if missed != nil, !inbox.isOverflowing { reportMissed() }
     let isSlow = isFull && !patience.isOver
     guard driver.effects.deliveries.count > 0, !isSlow || patience.allowance > 0 else { return }
     // After the node has left, they stay for the record of unread messages.
@@ -323,7 +327,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
     if !driver.effects.transfers.isEmpty { reportTransfers() }
     if !driver.effects.notices.isEmpty { reportNotices() }
     if !driver.effects.events.isEmpty { reportEvents() }
-    if driver.node.isReady, readiness.open() { beginWatches() }
+    if readiness.follow(driver.node) { beginWatches() }
     settleJoin()
     if !deferredOffers.isEmpty, driver.node.isReady { deferredOffers.publish(in: roles, driver: driver) }
     if hasLeft, driver.node.lifecycle == .disconnected || driver.node.lifecycle == .initialized {
@@ -404,11 +408,6 @@ extension NodeClient {
 
   /// Whether a node that has not joined is still within the time that a program may need to set itself up.
   var mayJoinSoon: Bool { reminder.deadline != .never }
-
-  private func remindOfJoining() {
-    notices.send(Notice(.notJoined))
-    readiness.wake()
-  }
 }
 
 // Called by the actor, on the loop's thread.

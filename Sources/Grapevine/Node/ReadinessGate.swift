@@ -1,6 +1,7 @@
 // Makes reads and conditional writes wait until a node has the tuples of its cluster.
 //
 // Until then a missing key may only be in transit. A read would report it as absent, and `.ifAbsent` would replace its value.
+// A node with a wrong clock refuses other members' writes, so its reads wait too.
 
 import GrapevineCore
 import Synchronization
@@ -25,23 +26,23 @@ final class ReadinessGate: @unchecked Sendable {
 
   func didEnter(_ lifecycle: Lifecycle) {
     member.store(lifecycle == .connected || lifecycle == .leaving, ordering: .releasing)
-    if lifecycle == .joining { ready.store(false, ordering: .releasing) }
     wake()
   }
 
-  /// Opens the gate, and returns whether it was closed.
-  func open() -> Bool {
-    guard !ready.load(ordering: .relaxed) else { return false }
-    ready.store(true, ordering: .releasing)
+  /// Follows the node's state after a step, and returns whether that opens the gate.
+  func follow(_ node: borrowing Node) -> Bool {
+    let isComplete: Bool = node.isReady && (!isEnabled || node.clockFailure == nil)
+    guard isComplete != ready.load(ordering: .relaxed) else { return false }
+    ready.store(isComplete, ordering: .releasing)
     wake()
-    return true
+    return isComplete
   }
 }
 
 extension GossipNode {
-  /// Waits until the node is ready, has left, or `isExpected` says that it will not become ready.
-  func waitForReadiness(while isExpected: @Sendable (NodeClient) -> Bool) async {
-    while !isReady, !Task.isCancelled, !client.hasLeft, isExpected(client) {
+  /// Waits while a condition about the node's readiness holds, unless the node leaves or the task is cancelled.
+  func waitForReadiness(while mustWait: @Sendable (NodeClient) -> Bool) async {
+    while !Task.isCancelled, !client.hasLeft, mustWait(client) {
       await withTaskCancellationHandler {
         await withCheckedContinuation { client.readiness.add($0) }
       } onCancel: {
@@ -57,12 +58,14 @@ extension GossipNode {
   /// In a server, another task may be about to call `run()`. A node that has not begun to join therefore waits too,
   /// until it reports the notice `notJoined`.
   ///
-  /// - Parameter evenWithoutSeeds: Whether it does so although its configuration has no seeds.
-  nonisolated(nonsending) func waitForTuples(evenWithoutSeeds: Bool = false) async {
+  /// - Parameter isWrite: A write can fail. It therefore waits for a join even if the configuration has no seeds, and does
+  ///   not wait for a wrong clock.
+  nonisolated(nonsending) func waitForTuples(isWrite: Bool = false) async {
     guard !client.readiness.isOpen else { return }
-    await waitForReadiness { [expectsJoin = evenWithoutSeeds || !contacts.isEmpty] client in
+    await waitForReadiness { [expectsJoin = isWrite || !contacts.isEmpty] client in
       switch client.driver.node.lifecycle {
-      case .joining, .connected: true
+      case .joining, .connected:
+        !client.readiness.isOpen && !(isWrite && client.driver.node.clockFailure != nil)
       case .initialized: expectsJoin && client.mayJoinSoon
       case .leaving, .disconnected, .destroyed: false
       }

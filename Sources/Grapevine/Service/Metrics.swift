@@ -50,6 +50,7 @@ extension GossipNode {
       "localHealth": driver.node.localHealth, "neighbours": driver.node.neighbourCount,
       "tuples": driver.node.tupleCount, "slowMembers": slowMembers.count,
       "seals": sealing.seals ? 1 : 0, "acceptsPlain": sealing.acceptsPlain ? 1 : 0,
+      "openToNetwork": isOpenToNetwork ? 1 : 0,
       "cutOff": isCutOff ? 1 : 0, "keptBytes": kept.bytes, "keptSeconds": kept.seconds,
     ]
     var metrics = Metrics()

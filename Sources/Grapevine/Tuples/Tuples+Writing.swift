@@ -160,10 +160,10 @@ extension Tuples {
 
   /// Waits until the node is ready, and throws if it does not become ready.
   private nonisolated(nonsending) func requireWholeMap() async throws {
-    await node.waitForTuples(evenWithoutSeeds: true)
+    await node.waitForTuples(isWrite: true)
     guard !node.client.readiness.isOpen else { return }
     try Task.checkCancellation()
-    throw await node.withClient { $0.hasLeft ? TupleError.ended : .notReady }
+    throw await node.withClient { $0.hasLeft ? TupleError.ended : $0.driver.node.clockFailure ?? .notReady }
   }
 
   /// Throws if a tuple should outlive this run, and the node has a data directory that would not store it.
@@ -192,6 +192,8 @@ extension GossipNode {
   package func storedTuple(at key: TupleKey) -> StoredTuple? {
     key.bytes.withUnsafeBytes { client.driver.node.storedTuple(at: $0) }
   }
+  /// The error that writes fail with while most neighbours contradict this node's clock; otherwise nil.
+  package var clockFailure: TupleError? { client.driver.node.clockFailure }
   package func presentTuple(_ key: TupleKey) -> Tuple? { client.driver.tuple(at: key) }
 
   /// Waits until all writes so far are in the store.

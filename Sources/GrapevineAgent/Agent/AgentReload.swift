@@ -52,6 +52,10 @@ extension Agent {
     let fixed = new.given.keys.filter {
       !Self.changeable.contains($0) && !Self.forStart.contains($0) && new.given[$0] != options.given[$0]
     }.sorted()
+    // The Redis port keeps its access until a restart.
+    do throws(UsageError) { try options.redis?.checkAccess(handlers: new.handlers, answers: false) } catch {
+      return failReload("nothing was reloaded: \(error.message), and restart the agent")
+    }
     do {
       try keys?.reload()
       if changed.contains("--tag") { try await setTags(new.node.core.membership?.tags ?? [:], node) }

@@ -43,6 +43,7 @@ extension ControlRequest {
   private static func health(_ node: GossipNode, _ status: AgentStatus) -> ControlRequest {
     ControlRequest(name: "health", usage: "health") { words, answer in
       try Self.check(words, of: "health")
+      let problem: TupleError? = await node.clockFailure
       let (health, lifecycle) = (await node.members.localHealth, await status.lifecycle(of: node))
       let (isReady, progress, isCutOff) = (await node.isReady, await node.tupleProgress, await node.isCutOff)
       try await answer.post { writer in
@@ -54,6 +55,7 @@ extension ControlRequest {
           object.field("cutOff", isCutOff)
           object.field(of: progress)
           object.field("localHealth", health)
+          if let problem { object.field("problem", "\(problem)") }
         }
       }
     }

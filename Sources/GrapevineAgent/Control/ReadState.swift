@@ -2,6 +2,7 @@
 
 import Grapevine
 import GrapevineConsole
+import GrapevineControl
 
 /// Whether an answer is whole. It is taken before the answer's content.
 struct ReadState: Sendable {
@@ -11,6 +12,12 @@ struct ReadState: Sendable {
 
 extension GossipNode {
   var readState: ReadState { ReadState(isReady: isReady, isCutOff: isCutOff) }
+
+  /// Returns the state for a read of tuples. Throws while the agent's clock is wrong, because its map then lacks recent writes.
+  func tupleReadState() throws(ControlFailure) -> ReadState {
+    if let clockFailure { throw TupleReport.failure(clockFailure) }
+    return readState
+  }
 }
 
 extension JSONWriter {

@@ -23,6 +23,7 @@ extension ControlRequest {
   ) -> ControlRequest {
     ControlRequest(name: "info", usage: "info") { words, answer in
       try Self.check(words, of: "info")
+      let problem: TupleError? = await node.clockFailure
       let state = await AgentState(node, configuration, status)
       let redis: AgentRedis.Report? = await server?.report
       try await answer.list(state.neighbours) { neighbour, writer in
@@ -32,6 +33,7 @@ extension ControlRequest {
         writer.object { object in
           object.field("end", true)
           state.write(to: &object)
+          if let problem { object.field("problem", "\(problem)") }
           object.field("unappliedKeys", handlers.unappliedCount)
           object.field("reloads", reloads.succeeded.load(ordering: .acquiring))
           object.field("failedReloads", reloads.failed.load(ordering: .acquiring))
@@ -164,6 +166,7 @@ struct AgentState: Sendable {
     }
     object.field("seals", node.sealing.seals)
     object.field("acceptsPlain", node.sealing.acceptsPlain)
+    object.field("openToNetwork", node.isOpenToNetwork)
     object.field("lifecycle", "\(lifecycle)")
     object.field("ready", isReady)
     object.field(of: progress)

@@ -20,7 +20,7 @@ extension ControlRequest {
       guard call.words.count < 2 || onlyKeys || isBrief else {
         throw ControlFailure("found \(quoted(call.words[1])) after the prefix; usage: \(usage)")
       }
-      let state: ReadState = await node.readState
+      let state: ReadState = try await node.tupleReadState()
       let prefix: [UInt8] = call.words.first ?? []
       let pieces = TuplePieces(of: node, .prefix(TupleKey(prefix)), .tuples(renewals: false), follows: false)
       var (count, folders, isLevel): (Int, KeyFolders, Bool) = (0, KeyFolders(behind: prefix.count), false)
@@ -56,7 +56,7 @@ extension ControlRequest {
       let isBrief = call.words.first?.elementsEqual("brief".utf8) == true
       let (scope, renewals) = try TupleScope.read(Array(call.words.dropFirst(isBrief ? 1 : 0)))
       var (pieces, count): (TuplePieces, Int) = (TuplePieces(of: node, scope, .tuples(renewals: renewals)), 0)
-      let state: ReadState = await node.readState
+      let state: ReadState = try await node.tupleReadState()
       // Whether the client's state will be whole, and whether the client learns that.
       var isReady: Bool = state.isReady
       var isAnnounced: Bool = isReady

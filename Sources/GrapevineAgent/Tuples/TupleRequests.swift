@@ -26,7 +26,7 @@ extension ControlRequest {
       guard call.words.count == 1 else {
         throw ControlFailure("found \(call.words.count) arguments; usage: \(usage)")
       }
-      let state: ReadState = await node.readState
+      let state: ReadState = try await node.tupleReadState()
       let tuple = await node.tuples.tuple(TupleKey(call.words[0]))
       // As a list, since a value may be longer than the limit for other answers.
       try await answer.list(tuple.map { [$0] } ?? []) { tuple, writer in
@@ -57,7 +57,7 @@ extension ControlRequest {
   private static func tupleCount(_ node: GossipNode) -> ControlRequest {
     ControlRequest(name: "tuple-count", usage: "tuple-count") { words, answer in
       try check(words, of: "tuple-count")
-      let state: ReadState = await node.readState
+      let state: ReadState = try await node.tupleReadState()
       let count = await node.tuples.count
       let store = await node.statistics.tupleStore
       try await end(answer) { object in

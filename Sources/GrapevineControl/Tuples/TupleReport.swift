@@ -109,6 +109,7 @@ package enum TupleReport {
       "the value is too long: it may be at most \(limit) bytes (--value-limit of all agents)"
     case .full:
       "the map of tuples is full: remove some, or raise --tuple-limit, --tuple-bytes or --memory of all agents"
+    case .clockWrong: error.description
     case .membershipNeeded: "an ephemeral tuple needs the list of members, which this agent does not keep"
     case .disabled: "this agent keeps no tuples"
     case .ended: "the agent has left or is leaving"
@@ -126,6 +127,7 @@ package enum TupleReport {
     case .wouldBlock: "wouldBlock"
     case .conditionFailed: "condition"
     case .membershipNeeded: "membershipNeeded"
+    case .clockWrong: "clockWrong"
     case .disabled: "disabled"
     case .ended: "ended"
     case .notReady: "notReady"

@@ -76,6 +76,9 @@ extension TupleError: CustomStringConvertible {
     case .membershipNeeded:
       "ephemeral tuples require the member list, which is disabled in the node's configuration"
     case .disabled: "tuples are disabled in the node's configuration"
+    case .clockWrong(let lead):
+      "this member's clock is \(Notice(.clockAhead, amount: lead).amountText) "
+        + "\(lead > .zero ? "ahead of" : "behind") the cluster's: correct it, for example with NTP"
     case .notReady:
       "the node has not received the cluster's tuples, so it cannot tell whether the key exists: join first, and wait until it is ready"
     case .ended:

@@ -31,6 +31,7 @@ extension Node {
     if condition: TupleCondition? = nil, now: Instant, into effects: inout Effects
   ) throws(TupleError) -> TupleVersion {
     try checkTuples()
+    try checkClock()
     let record = try tuples.compose(
       value, at: key, lifetime: lifetime, if: condition, now: now, changes: effects.changes)
     try write(record, now: now, into: &effects)
@@ -45,6 +46,7 @@ extension Node {
     if condition: TupleCondition?, now: Instant, into effects: inout Effects
   ) throws(TupleError) -> TupleVersion {
     try checkTuples()
+    try checkClock()
     var record: TupleRecord = try tuples.compose(
       value, at: key, lifetime: .ephemeral, if: condition, now: now, changes: effects.changes)
     tuples.backdate(&record, toFollow: last)
@@ -62,6 +64,8 @@ extension Node {
     into effects: inout Effects
   ) throws(TupleError) -> TupleVersion? {
     try checkTuples()
+    // An ephemeral tuple must not outlive its holder, and the removal follows this node's own write on any clock.
+    if !tuples.isOwnEphemeral(key) { try checkClock() }
     guard
       let record = try tuples.composeRemoval(at: key, if: condition, now: now, changes: effects.changes)
     else { return nil }
@@ -184,6 +188,13 @@ extension Node {
     guard tuples.isEnabled else { throw .disabled }
     // A leaving node broadcasts no more, so a write that it accepted could be lost.
     guard lifecycle != .leaving, lifecycle != .destroyed else { throw .ended }
+  }
+
+  /// The error that writes fail with while this node's clock is known to be wrong; otherwise nil.
+  package var clockFailure: TupleError? { wrongClockLead.map { .clockWrong(lead: $0) } }
+
+  private func checkClock() throws(TupleError) {
+    if let failure = clockFailure, !configuration.ablations.contains(.clockMajority) { throw failure }
   }
 
   /// Broadcasts a record, and applies it here.

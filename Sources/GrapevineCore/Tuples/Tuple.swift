@@ -104,6 +104,9 @@ public enum TupleError: Error, Equatable, Sendable {
   case disabled
   /// The node is leaving, or has left.
   case ended
+  /// This node's clock differs from most neighbours' clocks by more than `TupleRules.clockSkew`, so the write
+  /// could be lost or could replace later writes. `lead` is negative if the clock is behind.
+  case clockWrong(lead: Duration)
   /// The node has not received the cluster's tuples, so it cannot check a condition or find a key to remove.
   case notReady
 }

@@ -19,6 +19,26 @@ struct MajorityClockTests {
     return members
   }
 
+  @Test(arguments: [-300_000, 90_000])
+  func `a member with a wrong clock refuses to write until the clock is corrected`(error: Int64) throws {
+    let members = try cluster(errors: [0, 0, 0])
+    try world.publish("k", [1], by: members[2])
+    try world.publish("held", [1], by: members[2], lifetime: .ephemeral)
+    members[2].clockError = max(error, 0)
+    let odd = error > 0 ? members[2] : try add(4, error: error)
+    world.run(3_000)
+    let failure = try #require(odd.node.clockFailure)
+    #expect(failure.description.contains(error > 0 ? "1 min 30 s ahead of" : "5 min 0 s behind"))
+    #expect(throws: failure) { try world.publish("k", [2], by: odd) }
+    #expect(throws: failure) { try world.remove("k", by: odd) }
+    #expect(try world.remove("held", by: members[2]) != nil)
+    odd.clockError = 0
+    world.run(15_000)
+    try world.publish("k", Array("new".utf8), by: odd)
+    world.run(1_000)
+    #expect(world.members.allSatisfy { $0.text("k") == "new" && $0.text("held") == nil })
+  }
+
   @Test(arguments: [-40_000, 40_000])
   func `a TTL ends everywhere at once, although one clock is slightly wrong`(error: Int64) throws {
     let members = try cluster(errors: [0, 0, error])
