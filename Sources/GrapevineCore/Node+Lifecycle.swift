@@ -43,8 +43,8 @@ extension Node {
     membership.open(isFounder: isFounder, now: now)
     enter(.joining, into: &effects)
     roll.giveUpAt = now + configuration.joinTimeout.asNanoseconds
-    roll.aloneAt = waitBeforeServingAlone.map { now + $0 } ?? .never
-    phaseDeadline = roll.aloneAt == .never ? roll.giveUpAt : roll.aloneAt
+    let aloneAt: Instant? = waitBeforeServingAlone.map { now + $0 }
+    (tuples.readiness.aloneAt, phaseDeadline) = (aloneAt ?? .never, aloneAt ?? roll.giveUpAt)
     if isFounder {
       becomeConnected(now: now, into: &effects)
     } else if links.contacts.all.isEmpty, !areFollowed {

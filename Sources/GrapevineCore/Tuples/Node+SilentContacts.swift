@@ -4,8 +4,6 @@
 struct ContactRoll {
   /// When joining fails.
   var giveUpAt: Instant = .never
-  /// When a node that has met only new members stops waiting for the silent contacts.
-  var aloneAt: Instant = .never
   /// Whether the node has begun without contacts that had not answered.
   fileprivate var hasBegunAlone: Bool = false
   /// The addresses of each contact that has a name.
@@ -66,7 +64,7 @@ extension Node {
       (notice.endpoint, notice.count) = (silent.first, max(1, silent.count))
       effects.add(notice)
     }
-    if roll.isIncomplete, now >= roll.aloneAt, !links.contacts.areRefusing {
+    if roll.isIncomplete, now >= tuples.readiness.aloneAt, !links.contacts.areRefusing {
       return beginAlone(Notice(.beginsAlone), into: &effects)
     }
     // The last one to answer may have the tuples, and gets its time too.

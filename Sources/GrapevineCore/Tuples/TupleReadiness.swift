@@ -17,8 +17,11 @@ struct TupleReadiness {
   var decideAt = Instant.never
   /// The highest number of tuples that a neighbour has announced.
   var expected: UInt64 = 0
-  /// The number of tuples still missing when the last neighbour with them left, until that is reported.
-  var missing = 0
+  /// The number of tuples still missing when the last neighbour with them left, and whether that was reported.
+  fileprivate var missing: Int = 0
+  fileprivate var isMissingReported: Bool = false
+  /// When a node that has met only new members stops waiting for silent contacts and missing tuples.
+  var aloneAt: Instant = .never
   /// Whether it is ready once it has a neighbour's removed keys.
   var lacksOnlyRemovedKeys: Bool = false
   /// Whether it was reported that the map refuses tuples.
@@ -62,7 +65,7 @@ extension TupleMap {
   func writeReadiness(to summary: inout TupleSummary) {
     if readiness.isReached {
       summary.flags |= TupleSummary.isReady
-    } else if hasReadyNeighbour {
+    } else if hasReadyNeighbour || readiness.missing > 0 {
       summary.flags |= TupleSummary.isSyncing
     }
   }
@@ -108,11 +111,17 @@ extension TupleMap {
     }
     let missing = Int(clamping: readiness.expected) - table.count
     // A few may have expired, or may have been tombstones that were dropped.
-    if missing > table.count / 100, counters.tuplesRefusedFull == 0 { readiness.missing = missing }
-    becomeReady(now: now)
+    readiness.missing = counters.tuplesRefusedFull == 0 && missing > table.count / 100 ? missing : 0
+    // A node with a store of its own has a complete map, although an older one.
+    guard readiness.missing > 0, readiness.isNew, now < readiness.aloneAt else {
+      return becomeReady(now: now)
+    }
+    readiness.decideAt = now + TupleReadiness.patience / 5
+    // Other new nodes keep waiting for as long as they hear that this node is incomplete.
+    for slot in 0..<links.count where links[slot].peer != 0 { askSummary(slot, at: now) }
   }
 
-  /// Reports once that the map is full, and that the node is ready without some tuples.
+  /// Reports once that the map is full, and that some tuples are missing.
   mutating func reportGaps(counters: borrowing Counters, into effects: inout Effects) {
     if counters.tuplesRefusedFull > 0, !readiness.isFullReported {
       readiness.isFullReported = true
@@ -120,9 +129,9 @@ extension TupleMap {
       notice.subject = notices.firstWithoutRoom
       effects.add(notice)
     }
-    guard readiness.missing > 0 else { return }
+    guard readiness.missing > 0, !readiness.isMissingReported else { return }
     var notice = Notice(.tuplesMissing)
-    (notice.count, readiness.missing) = (readiness.missing, 0)
+    (notice.count, readiness.isMissingReported) = (readiness.missing, true)
     effects.add(notice)
   }
 
@@ -149,14 +158,15 @@ extension Notice.Kind {
     """
   }
 
-  /// This member became ready without `count` tuples. A neighbour had announced them, but no current
-  /// neighbour stores them.
+  /// A neighbour had announced `count` tuples that no current neighbour stores. A member that has no earlier copy of
+  /// the map stays unready until they arrive, or until `--serve-alone-after` expires.
   ///
-  /// Start the member that stored the tuples, or restore a backup.
+  /// Start the member that stored the tuples. If they are lost for good, restart this member without that seed, and
+  /// restore a backup.
   public static let tuplesMissing: Notice.Kind = Notice.Kind("tuplesMissing") { notice in
     """
-    this member is ready without \(counted(notice.count ?? 0, "tuple")) that a neighbour announced but no \
-    current neighbour stores: start the member that stored them, or restore a backup
+    this member is missing \(counted(notice.count ?? 0, "tuple")) that a neighbour announced but no current \
+    neighbour stores: start the member that stored them. If they are lost, restart this member without that seed
     """
   }
 }

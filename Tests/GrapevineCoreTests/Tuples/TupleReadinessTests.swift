@@ -26,14 +26,19 @@ struct TupleReadinessTests {
     #expect(newcomer.node.tupleCount == count)
   }
 
-  @Test func `a newcomer whose only neighbour crashes meanwhile reports the tuples that it lacks`() throws {
+  @Test
+  func `a newcomer whose only neighbour crashes meanwhile stays unready, and reports the missing tuples`()
+    throws
+  {
     let member = try founder(3_000)
     let newcomer = try world.add(2, configuration: World.tuples)
     world.join(newcomer, [member.endpoint])
     world.isLost = { [unowned newcomer] _ in newcomer.node.tupleCount > 0 }
     #expect(world.run(3_000) { newcomer.node.tupleCount > 0 })
     world.crash(member)
-    #expect(world.run(60_000) { newcomer.node.isReady })
+    // As in Kubernetes, the name of the seeds no longer resolves to the crashed member.
+    newcomer.node.replaceContacts([newcomer.endpoint], now: world.now)
+    #expect(!world.run(120_000) { newcomer.node.isReady })
     let counts = newcomer.notices.filter { $0.kind == .tuplesMissing }.map(\.count)
     #expect(counts == [3_000 - newcomer.node.tupleCount])
   }
