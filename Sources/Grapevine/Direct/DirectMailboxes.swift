@@ -37,6 +37,9 @@ final class DirectMailboxes<Element: DirectContent & Sendable>: Sendable {
   /// The size of each queue. Chosen here: as many bytes as a queue of typed broadcasts.
   private static var limit: (count: Int, bytes: Int) { (1_024, 64 << 20) }
 
+  /// The approximate bytes of a queued element without its payload: its slot, and the header of its array.
+  private static var elementOverhead: Int { 96 }
+
   private static func makeMailbox() -> Mailbox<Element> {
     Mailbox(limit: limit.count, weightLimit: limit.bytes) { $0.payload.count }
   }
@@ -50,9 +53,13 @@ final class DirectMailboxes<Element: DirectContent & Sendable>: Sendable {
     general.setOnRoom(onRoom)
   }
 
-  /// Returns whether the queue for a payload is below its limits, whether or not it has a reader.
+  /// Returns whether the queue for a payload has room. Without a reader, a queue grows beyond its usual limits, to as many
+  /// bytes as a late loop over broadcasts receives.
   func hasRoom(for payload: UnsafeRawBufferPointer, isTagged: Bool) -> Bool {
-    state.withLock { !mailbox(for: payload, isTagged: isTagged, in: $0).isAtLimit }
+    let queue: Mailbox<Element> = state.withLock { mailbox(for: payload, isTagged: isTagged, in: $0) }
+    guard queue.isAtLimit else { return true }
+    let load: (count: Int, weight: Int) = queue.load
+    return !queue.isRead && load.weight + load.count * Self.elementOverhead < Inbox.defaultByteLimit
   }
 
   /// Returns whether the queue for a payload accepts it. A queue that has refused a payload refuses all until `reopen`.

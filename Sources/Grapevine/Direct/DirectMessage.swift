@@ -113,9 +113,10 @@ public struct MemberAnswers: AsyncSequence, Sendable {
 /// Incoming direct messages or requests, in order of arrival. Each element goes to one reader.
 ///
 /// If 1,024 elements or 64 MiB are waiting to be read, the node stops acknowledging new elements, which
-/// applies back pressure to the senders: `send` throws `timedOut` unless you read in time. Requests are an
-/// exception while there is no reader. The node then drops the oldest requests, and counts them in
-/// `GossipNode.Statistics.unread`.
+/// applies back pressure to the senders: `send` throws `timedOut` unless you read in time.
+///
+/// While there is no reader, the node acknowledges up to 32 MiB of direct messages. It keeps the newest 1,024
+/// requests, and counts the dropped requests in `GossipNode.Statistics.unread`.
 public struct DirectSequence<Element: Sendable>: AsyncSequence, Sendable {
   let mailbox: Mailbox<Element>
 

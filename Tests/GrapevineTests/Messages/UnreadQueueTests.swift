@@ -100,7 +100,10 @@ struct UnreadQueueTests {
     core.direct?.patience = .seconds(2)
     let (sender, reader) = try await TestCluster.pair(core, core)
     let id = try #require(await sender.members.member(reader.identity)).id
-    for number in 0..<1_024 { try await sender.send("\(number)", to: id) }
+    for number in 0..<1_500 { try await sender.send("\(number)", to: id) }
+    let filler = [UInt8](repeating: 7, count: 32 << 20)
+    reader.client.directInbox.messages.push(
+      DirectMessage(sender: id, run: sender.identity, payload: filler, isTagged: false))
     await #expect(throws: DirectFailure.timedOut) {
       try await sender.send([UInt8](repeating: 7, count: length), to: id)
     }
@@ -111,8 +114,9 @@ struct UnreadQueueTests {
       let answers = try await sender.ask("load?", of: .member(id))
       #expect(await reader.questions.first { _ in true }?.text == "load?")
       withExtendedLifetime(answers) {}
-      let texts = await reader.directMessages.prefix(1_024).reduce(into: []) { $0.append($1.text) }
-      #expect(texts == (0..<1_024).map(String.init))
+      let texts = await reader.directMessages.prefix(1_500).reduce(into: []) { $0.append($1.text) }
+      #expect(texts == (0..<1_500).map(String.init))
+      #expect(await reader.directMessages.first { _ in true }?.payload.count == filler.count)
       try await sender.send("again", to: id)
     }
     #expect(await reader.statistics.unread == 0)
