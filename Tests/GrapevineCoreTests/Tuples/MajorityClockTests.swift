@@ -27,7 +27,8 @@ struct MajorityClockTests {
     members[2].clockError = max(error, 0)
     let odd = error > 0 ? members[2] : try add(4, error: error)
     world.run(3_000)
-    let failure = try #require(odd.node.clockFailure)
+    let found = odd.node.clockFailure
+    let failure = try #require(found)
     #expect(failure.description.contains(error > 0 ? "1 min 30 s ahead of" : "5 min 0 s behind"))
     #expect(throws: failure) { try world.publish("k", [2], by: odd) }
     #expect(throws: failure) { try world.remove("k", by: odd) }
@@ -45,9 +46,9 @@ struct MajorityClockTests {
     try world.publish("by-right", [1], by: members[0], lifetime: .expires(after: .seconds(30)))
     try world.publish("by-wrong", [1], by: members[2], lifetime: .expires(after: .seconds(30)))
     world.run(29_000)
-    #expect(members.map(\.node.tupleCount) == [2, 2, 2])
+    #expect(members.map { $0.node.tupleCount } == [2, 2, 2])
     world.run(2_000)
-    #expect(members.map(\.node.tupleCount) == [0, 0, 0])
+    #expect(members.map { $0.node.tupleCount } == [0, 0, 0])
   }
 
   @Test func `the cluster returns to the true time when its clocks are corrected one by one`() throws {
@@ -67,7 +68,7 @@ struct MajorityClockTests {
 
   @Test func `a clock stays wrong when its member loses its neighbours`() throws {
     let members = try cluster(errors: [0, 0, -300_000])
-    #expect(members.map(\.node.wrongClockLead) == [nil, nil, .seconds(-300)])
+    #expect(members.map { $0.node.wrongClockLead } == [nil, nil, .seconds(-300)])
     world.isLost = { _ in true }
     world.run(60_000)
     #expect(members[2].node.wrongClockLead == .seconds(-300))
