@@ -34,7 +34,10 @@ package struct NetworkExposure: Error, Equatable, CustomStringConvertible {
 
   /// Throws if an endpoint is not on loopback, on a Unix socket or on an in-memory network.
   package static func check(_ endpoint: Endpoint, as use: Use) throws(NetworkExposure) {
-    guard endpoint.isOnNetwork else { return }
+    var withPort: Endpoint = endpoint
+    withPort.port = 1
+    // An address that nobody can send to has an error of its own.
+    guard endpoint.isOnNetwork, use == .bind || withPort.isUsable else { return }
     switch use {
     case .bind: throw Self(finding: "the address \(endpoint.text) is reachable from other machines")
     case .advertise: throw Self(finding: "the advertised address \(endpoint.text) is not on loopback")
@@ -53,7 +56,9 @@ package struct NetworkExposure: Error, Equatable, CustomStringConvertible {
       throw Self(finding: "the seed \(text) searches the local network")
     }
     let endpoint: Endpoint? =
-      resolvesNames ? (try? Endpoint.resolve(text))?.mostLocal : try? Endpoint.ifNumeric(text)
+      resolvesNames
+      ? (try? (use == .bind ? Endpoint.toBind : Endpoint.resolve)(text))?.mostLocal
+      : try? Endpoint.ifNumeric(text)
     if let endpoint { try check(endpoint, as: use) }
   }
 

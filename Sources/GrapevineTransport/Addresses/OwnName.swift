@@ -37,7 +37,7 @@ package enum OwnName {
 extension Endpoint {
   /// Returns the endpoints that a written address can be bound to: those of `resolve`, or all addresses of
   /// this machine for its own name.
-  static func toBind(_ text: String) throws(AddressError) -> [Endpoint] {
+  package static func toBind(_ text: String) throws(AddressError) -> [Endpoint] {
     let found = try resolve(text)
     guard isOwnName(text, found), let first = found.first else { return found }
     return [
