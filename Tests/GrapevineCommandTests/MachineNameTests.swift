@@ -24,7 +24,7 @@ struct MachineNameTests {
   private func start(_ line: [String], control: String = "none") throws -> RunningProgram {
     let script = """
       hostname host1 && mount --bind \(directory.file("hosts")) /etc/hosts &&
-      mount --bind \(directory.file("resolv.conf")) /etc/resolv.conf && exec "$0" agent "$@"
+      mount --bind \(directory.file("resolv.conf")) /etc/resolv.conf && exec "$0" agent --insecure "$@"
       """
     return try RunningProgram(
       ["-m", "-u", "sh", "-c", script, RunningProgram.grapevine.path, "--control", control] + line,

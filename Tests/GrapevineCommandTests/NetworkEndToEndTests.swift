@@ -20,7 +20,7 @@ struct NetworkEndToEndTests {
 
   /// The errors and the exit code of an agent that ends by itself.
   private func end(_ line: [String], saying text: String = "") throws -> (error: String, code: Int32) {
-    let agent = try RunningProgram(["agent", "--control", "none"] + line)
+    let agent = try RunningProgram(["agent", "--insecure", "--control", "none"] + line)
     agent.say(text)
     agent.sayNoMore()
     let ended = agent.finish()
@@ -56,7 +56,7 @@ struct NetworkEndToEndTests {
     let network = try network()
     try network.inside {
       // They probe as seldom as usual: the agent looks at its interface once a second.
-      let line = ["agent", "--json", "--control", "none", "--bind"]
+      let line = ["agent", "--insecure", "--json", "--control", "none", "--bind"]
       let agent = try WatchedAgent(running: line + ["eth0:7040", "--name", "web"])
       #expect(try agent.address() == "10.77.0.1:7040")
       let other = try WatchedAgent(running: line + ["127.0.0.1:7041", "--join", "10.77.0.1:7040"])
@@ -79,7 +79,7 @@ struct NetworkEndToEndTests {
   {
     let network = try network()
     try network.inside {
-      let agent = try RunningProgram(["agent", "--control", "none", "--bind", "10.77.0.1:7050"])
+      let agent = try RunningProgram(["agent", "--insecure", "--control", "none", "--bind", "10.77.0.1:7050"])
       #expect(agent.line(with: "connected", of: agent.error) != nil)
       try network.ip("address", "delete", "10.77.0.1/24", "dev", "eth0")
       let loss = agent.line(with: "eth0 has lost the address of this agent, 10.77.0.1:7050", of: agent.error)

@@ -133,7 +133,8 @@ struct OperateEndToEndTests {
   @Test("the first member lists itself, wherever it is bound")
   func founder() throws {
     let place = try Place()
-    let agent = try WatchedAgent(["--name", "a"], bind: "0.0.0.0:0", control: place.socket("a"))
+    let agent = try WatchedAgent(
+      ["--name", "a", "--insecure"], bind: "0.0.0.0:0", control: place.socket("a"))
     #expect(agent.wait { $0.contains { $0["state"]?.text == "connected" } })
     #expect(try place.lists(["a"], at: "a"))
     #expect(try place.run("info", at: "a").output.contains("1 alive"))

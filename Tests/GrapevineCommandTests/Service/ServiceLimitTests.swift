@@ -97,7 +97,7 @@ struct ServiceLimitTests {
 
   @Test("an address to advertise that nobody can reach is a fault")
   func advertise() throws {
-    #expect(try check("advertise 192.0.2.1:0", "").code == 0)
+    #expect(try check("insecure\nadvertise 192.0.2.1:0", "").code == 0)
     #expect(try check("advertise 0.0.0.0:7946", "").code == 64)
   }
 

@@ -24,7 +24,7 @@ struct IsolationTests {
 
   @Test func `stays cut off until the user forgets the other members`() throws {
     for member in members[2].node.members where member.status == .failed {
-      #expect(members[2].node.isCutOff)
+      #expect(members[2].node.isCutOff == true)
       try members[2].node.forget(member.id, now: world.now, into: &members[2].effects)
     }
     #expect(members[2].node.isCutOff == false)

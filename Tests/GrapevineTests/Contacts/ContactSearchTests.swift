@@ -127,7 +127,7 @@ struct ContactSearchTests {
     var nodes: [GossipNode] = []
     for name in ["a", "a", "a", "b"] {
       var core = Configuration()
-      core.clusterName = "\(name) \(seed)"
+      (core.clusterName, core.isInsecure) = ("\(name) \(seed)", true)
       nodes.append(try await GossipNode(.init(bind: "127.0.0.1:0", core: core)))
     }
     try await withThrowingTaskGroup { group in
