@@ -86,7 +86,8 @@ def test_an_isolated_pod_raises_an_alert_until_it_rejoins_and_is_not_restarted(c
                 "the other pods have forgotten the isolated pod", FORGETTING)
             never(
                 lambda: any(
-                    name not in prometheus.firing() for name in ("GrapevineClusterSplit", "GrapevineAgentCutOff")),
+                    name not in prometheus.firing()
+                    for name in ("GrapevineClusterSplit", "GrapevineAgentCutOff")),
                 "an alert ends", 30)
             space.run(pod.redis("publish chat delayed"))
         assert [one.restarts for one in space.agree(3)] == [0, 0, 0]
