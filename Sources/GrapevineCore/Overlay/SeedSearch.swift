@@ -51,7 +51,11 @@ extension Node {
     if membership.isListed(run: challenge.sender) {
       links.contacts.didAnswer(challenge.sender, at: source)
     } else if challenge.affiliation?.hasBootstrapped == true {
-      if let slot = links.slot(of: source), links[slot].phase == .greeting { links.free(slot) }
+      if let slot = links.slot(of: source), links[slot].phase == .greeting {
+        // Repeat that greeting at once. A new one would discard the reply, which on a slow path is still under way.
+        links[slot].handshake.attempts.reset()
+        links[slot].handshake.nextAttempt = now
+      }
       overlay.algorithm.meet(source, &links, now: now)
     }
     return true
