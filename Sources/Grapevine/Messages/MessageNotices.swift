@@ -23,14 +23,14 @@ extension Notice.Kind {
     """
   }
 
-  /// Your program has stopped reading messages. The node no longer waits for it, so the program misses the
-  /// messages that arrive from now on.
+  /// Your program has stopped reading messages. The node no longer waits for it, and drops new messages
+  /// once the program's queue is full. That queue holds 32 MiB, or less with a memory limit.
   ///
-  /// Look for a message loop that is blocked. Gap events report which messages the program missed.
+  /// Look for a message loop that is blocked. Gap events report any messages that the program missed.
   public static let notReading: Notice.Kind = Notice.Kind("notReading") { _ in
     """
     the application has stopped reading messages, so the node no longer waits for it: look for a blocked \
-    message loop. Gap events will report the missed messages
+    message loop. If its queue overflows, gap events will report the missed messages
     """
   }
 
