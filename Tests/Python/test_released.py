@@ -188,7 +188,7 @@ def unpacked(bed: PythonBed, release: Release) -> Path:
 
 
 @pytest.mark.parametrize("data", [None, "data"])
-def test_a_deploy_upgrades_the_agent_of_a_released_package_and_corrects_its_restart(
+def test_a_deploy_upgrades_the_agent_of_a_released_package_which_then_restarts_the_new_agent(
     bed: PythonBed, release: Release, data: str | None, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.chdir(bed.home)
@@ -212,11 +212,11 @@ def test_a_deploy_upgrades_the_agent_of_a_released_package_and_corrects_its_rest
     # Only the released package can restart the agent.
     for program in new:
         program.send_signal(signal.SIGSTOP)
-    os.kill(info(old.path)["process"], signal.SIGKILL)
-    until(once_served(lambda: info(old.path).get("tags") == {"v": "1"}))
+    os.kill(killed := info(old.path)["process"], signal.SIGKILL)
+    until(once_served(lambda: info(old.path).get("process", killed) != killed and is_current()))
     for program in new:
         program.send_signal(signal.SIGCONT)
-    until(once_served(is_current))
+    until(once_served(lambda: info(old.path).get("ready")))
     old.stop()
     for program in new:
         program.communicate("\n", PATIENCE)
