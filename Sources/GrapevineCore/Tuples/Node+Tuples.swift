@@ -31,7 +31,8 @@ extension Node {
     if condition: TupleCondition? = nil, now: Instant, into effects: inout Effects
   ) throws(TupleError) -> TupleVersion {
     try checkTuples()
-    try checkClock()
+    // Others act on this node's ephemeral tuples, such as its offer of a role, so they must not be left with an outdated one.
+    if lifetime != .ephemeral || !tuples.isOwnEphemeral(key) { try checkClock() }
     let record = try tuples.compose(
       value, at: key, lifetime: lifetime, if: condition, now: now, changes: effects.changes)
     try write(record, now: now, into: &effects)
