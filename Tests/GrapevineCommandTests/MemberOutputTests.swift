@@ -153,7 +153,7 @@ struct MemberOutputTests {
     #expect(try options(["--transport", "tcp"]).node.transport == .tcp)
     #expect(try options(["--transport", "auto"]).node.transport == .udpOrTCP)
     let line = ["--name", "web-1", "--tag", "role=web", "--tag=x=a=b", "--advertise", "10.0.0.4:0"]
-    let set = try options(line + ["--probe-interval", "0.2", "--control", "none"])
+    let set = try options(line + ["--insecure", "--probe-interval", "0.2", "--control", "none"])
     let rules = try #require(set.node.core.membership)
     #expect(rules.name == "web-1" && rules.tags == ["role": "web", "x": "a=b"])
     #expect(set.node.advertise == "10.0.0.4:0" && set.control == .none)

@@ -42,7 +42,11 @@ struct TuplesProgramTests {
       }
     }
 
-    var requests: [ControlRequest] { [get, put, remove, list] }
+    var requests: [ControlRequest] { [health, get, put, remove, list] }
+
+    private var health: ControlRequest {
+      .ofBytes("health", usage: "") { _, answer in try await Self.end(answer) { $0.field("ready", true) } }
+    }
 
     private var get: ControlRequest {
       .ofBytes("tuple-get", usage: "") { call, answer in

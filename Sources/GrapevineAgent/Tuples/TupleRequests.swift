@@ -74,7 +74,7 @@ extension ControlRequest {
     while await !node.isReady, ContinuousClock.now < end { try await Task.sleep(for: .milliseconds(10)) }
     guard await !node.isReady else { return }
     var state: String =
-      await node.awaitsContacts ? "is waiting for its seeds, which may have tuples" : "is not ready"
+      await node.awaitsContacts ? "is not ready without its seeds, which may have tuples" : "is not ready"
     state += ", so it cannot"
     if let progress = await node.tupleProgress, progress.present < progress.expected {
       state = "has \(progress.present) of \(progress.expected) tuples, too few to"

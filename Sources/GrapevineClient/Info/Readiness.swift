@@ -64,8 +64,10 @@ struct Readiness: Sendable, Equatable {
   }
 
   private static func isReady(_ agent: String) throws(ControlFailure) -> Bool {
-    let connection = try ControlConnection(path: try MembersCommand.path(of: agent), request: "health")
-    let line: [UInt8] = try connection.next(within: 10_000) ?? []
+    let path: String = try MembersCommand.path(of: agent)
+    guard let line = try ControlConnection(path: path, request: "health").next(within: 10_000) else {
+      throw ControlFailure("the agent at \(path) has disconnected")
+    }
     guard let answer = try? JSONReader.read(line[...]) else {
       throw ControlFailure("the process at the socket is not an agent: it sent no JSON")
     }
