@@ -97,7 +97,9 @@ extension Node {
   @inline(__always)
   mutating func advanceMembership(now: Instant, into effects: inout Effects) {
     // An isolated node keeps its list. If it forgot the others, it would consider its stale map current.
-    if now >= membership.reconnects.at, !isCutOff { membership.forgetDeparted(now: now) }
+    if now >= membership.reconnects.at, membership.table.livingCount > 1 || !isCutOff {
+      membership.forgetDeparted(now: now)
+    }
     membership.advance(&links, now: now, counters: &counters, into: &effects)
     broadcasts.streams.reserve(members: membership.table.livingCount)
     if !membership.leads.doubted.isEmpty {
