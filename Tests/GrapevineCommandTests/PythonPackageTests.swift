@@ -12,25 +12,33 @@ import Testing
     FileManager.default.fileExists(atPath: "/usr/lib/python3/dist-packages/" + $0)
   }
 
+  /// Each start of pytest costs as much as a short file, so it runs several files.
+  private func expectPytestPasses(_ files: [String]) throws {
+    let tests = files.map { Repository.root.appending(path: "Tests/Python/test_\($0).py").path }
+    let result = try RunningProgram(
+      ["-B", "-m", "pytest", "-q", "-rs", "--grapevine=" + RunningProgram.grapevine.path] + tests,
+      program: URL(filePath: "/usr/bin/python3")
+    ).finish()
+    #expect(result.code == 0, "\(result.output)\(result.error)")
+    if result.output.contains("SKIPPED") { print(result.output) }
+  }
+
   @Suite(.enabled(if: hasPytest, "pytest or a package of its tests is missing: run 'make test-tools'"))
   struct PythonPackageTests {
-    /// Each start of pytest costs as much as a short file.
     @Test(arguments: [
-      ["calls", "restarts", "asyncio"], ["processes", "hold", "group", "pages"],
-      ["holders", "checks", "hung_commands"],
-      ["discovery", "follower", "clocks"], ["deploys"],
-      ["sharing", "listening", "interruptions", "lifetimes", "package"],
+      ["calls", "restarts", "asyncio"], ["holders", "checks", "hung_commands"],
+      ["discovery", "follower", "clocks"],
     ])
-    func `pytest passes`(files: [String]) throws {
-      let tests = files.map {
-        Repository.root.appending(path: "Tests/Python/test_\($0).py").path
-      }
-      let result = try RunningProgram(
-        ["-B", "-m", "pytest", "-q", "-rs", "--grapevine=" + RunningProgram.grapevine.path] + tests,
-        program: URL(filePath: "/usr/bin/python3")
-      ).finish()
-      #expect(result.code == 0, "\(result.output)\(result.error)")
-      if result.output.contains("SKIPPED") { print(result.output) }
-    }
+    func `pytest passes`(files: [String]) throws { try expectPytestPasses(files) }
+  }
+
+  /// A suite of its own, so that it runs in parallel with the other.
+  @Suite(.enabled(if: hasPytest, "pytest or a package of its tests is missing: run 'make test-tools'"))
+  struct PythonProcessTests {
+    @Test(arguments: [
+      ["processes", "hold", "group", "pages"], ["deploys"], ["sharing"],
+      ["listening", "interruptions", "lifetimes", "package"],
+    ])
+    func `pytest passes`(files: [String]) throws { try expectPytestPasses(files) }
   }
 #endif
