@@ -7,7 +7,8 @@ extension Node {
   ///
   /// - Parameter milliseconds: Since 1970 (UTC).
   public mutating func setTimeOfDay(milliseconds: UInt64, now: Instant) {
-    let corrected: UInt64 = tuples.majority.correct(milliseconds, limit: tuples.clock.skew, now: now)
+    let corrected: UInt64 = tuples.neighbourClocks.majority.correct(
+      milliseconds, limit: tuples.clock.skew, now: now)
     tuples.clock.set(milliseconds: corrected, now: now)
     broadcasts.past.follow(timeOfDay: milliseconds, now: now)
   }

@@ -254,7 +254,7 @@ extension TupleMap {
       count: UInt64(table.count),
       fingerprint: table.fingerprint, sharedAt: dates.sharedAt, sharedSince: dates.sharedSince)
     neighbourClocks.write(
-      to: &summary, for: slot, clock, correction: majority.correction,
+      to: &summary, for: slot, clock, correction: neighbourClocks.majority.correction,
       until: now + 2 * links[slot].answerTime, now: now)
     writeReadiness(to: &summary)
     return summary

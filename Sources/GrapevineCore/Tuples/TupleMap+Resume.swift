@@ -25,14 +25,14 @@ extension TupleMap {
     if let place = table.find(record.key) { latest = max(latest, table[place].version.clock) }
     latest = removals.keys.removal(of: record.key, after: latest) ?? latest
     if latest < record.clock { record.clock = TupleClock(bits: latest.bits + 1) }
-    if last.writer.value != identity { resumedWriters.insert(last.writer.value) }
+    if last.writer.value != identity { writers.resumed.insert(last.writer.value) }
   }
 
   /// Keeps a resumed tuple if `record` is a late renewal or removal by the earlier process, which happened before the resumption.
   ///
   /// - Returns: Whether the tuple was kept, so that `record` is outdated.
   mutating func keepResumed(at place: Int, against record: TupleRecord) -> Bool {
-    guard resumedWriters.contains(record.writer), !writers.isLiving(record.writer, own: identity),
+    guard writers.resumed.contains(record.writer), !writers.isLiving(record.writer, own: identity),
       !record.traits.isDisjoint(with: [.tombstone, .ephemeral]), table[place].writer == identity,
       table.traits(place).contains(.ephemeral), table.isVisible(place)
     else { return false }

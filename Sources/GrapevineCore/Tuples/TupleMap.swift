@@ -25,7 +25,6 @@ struct TupleMap: ~Copyable {
   var table: TupleTable
   var timers: TupleTimers
   var renewals: TupleRenewals
-  var resumedWriters: ResumedWriters = ResumedWriters()
   var removals: Removals
   var notices: TupleNotices = TupleNotices()
   /// Whether the cluster has members of the releases up to 0.3.0; replicas count as such.
@@ -42,7 +41,6 @@ struct TupleMap: ~Copyable {
 
   var clock: HybridClock
   var neighbourClocks: NeighbourClocks
-  var majority: MajorityClock = MajorityClock()
   var watch: ClockWatch = ClockWatch()
   var clockNotices: ClockNotices = ClockNotices()
 

@@ -2,6 +2,7 @@
 
 /// The living members by their runs, and the writers of ephemeral tuples that have departed.
 struct TupleWriters: ~Copyable {
+  var resumed: ResumedWriters = ResumedWriters()
   /// The runs of living members: open addressing in the first `span` slots, refilled on demand after the
   /// members have changed.
   private let runs: FixedTable<UInt64>

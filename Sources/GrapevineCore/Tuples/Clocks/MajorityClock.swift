@@ -51,7 +51,7 @@ extension Node {
   var wrongClockLead: Duration? {
     // After the clock was set, the neighbours have to report their clocks again.
     guard !tuples.watch.isSet(tuples.clock) else { return nil }
-    let lead: Int64 = tuples.majority.lead(of: tuples.clock.origin)
+    let lead: Int64 = tuples.neighbourClocks.majority.lead(of: tuples.clock.origin)
     return lead.magnitude > tuples.clock.skew ? .seconds((lead &+ lead.signum() * 500) / 1_000) : nil
   }
 }

@@ -7,6 +7,8 @@
 
 /// What a node knows of its neighbours' clocks.
 struct NeighbourClocks: ~Copyable {
+  var majority: MajorityClock = MajorityClock()
+
   struct Link: BitwiseCopyable {
     /// Its clock, as the time of day at this node's driver's origin; nil while that is not known.
     var clock: Int64?

@@ -11,7 +11,7 @@ extension TupleMap {
   mutating func readClock(of theirs: TupleSummary, from slot: Int, now: Instant) {
     if theirs.flags & TupleSummary.asksClock != 0 { links[slot].summaryAt = min(links[slot].summaryAt, now) }
     guard neighbourClocks.read(theirs, from: slot, now: now) else { return }
-    majority.update(neighbourClocks.origins(clock), neighbours: neighbourClocks.slots.count)
+    neighbourClocks.majority.update(neighbourClocks.origins(clock), neighbours: neighbourClocks.slots.count)
     watch.didMeasure(neighbourClocks, clock)
     clockNotices.didMeasure(isWrong: neighbourClocks.wrongLead(of: slot, clock) != nil, now: now)
   }
@@ -48,7 +48,7 @@ extension TupleMap {
     if watch.takeSetting(clock, now: now) {
       // Neighbours on the same machine have other clocks by now, too.
       neighbourClocks.forget()
-      majority.forget()
+      neighbourClocks.majority.forget()
       for slot in neighbourClocks.slots { askSummary(slot, at: now) }
       clockNotices.forgetRefused()
       release.didSetClock()
