@@ -34,6 +34,10 @@ extension Membership {
     for step in 0..<min(others, Self.sampleLimit) where !affiliation.isFull {
       let place: Int = 1 + (start + step) % others
       if table[place].isCurrent { affiliation.add(member: table[place].id) }
+      // The initiator may have seen a remembered member leave since. Unlike an address, its run is still proof then.
+      if table[place].isRecalled, table[place].isCurrent, !affiliation.isFull {
+        affiliation.add(member: table[place].run)
+      }
     }
     return affiliation
   }
@@ -51,7 +55,8 @@ extension Membership {
     return (1..<max(1, table.placesUsed)).contains { place in
       let entry: MemberEntry = table[place]
       guard !entry.isFree, entry.endpoint != source else { return false }
-      return theirs.contains(seed: entry.endpoint) || entry.isCurrent && theirs.contains(member: entry.id)
+      return theirs.contains(seed: entry.endpoint) || theirs.contains(member: entry.run)
+        || entry.isCurrent && theirs.contains(member: entry.id)
     }
   }
 }

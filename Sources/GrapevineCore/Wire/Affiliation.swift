@@ -10,7 +10,7 @@ struct Affiliation: Equatable {
   var hasBootstrapped: Bool = false
   /// The ID of the sender's name; 0 if it has no name.
   var name: UInt64 = 0
-  /// The hashes of the seeds' addresses, followed by the hashes of the members' IDs.
+  /// The hashes of the seeds' addresses, followed by the hashes of the members' IDs and runs.
   private var hashes: SIMD8<UInt32> = SIMD8()
   private var seedCount: Int = 0
   private var count: Int = 0
