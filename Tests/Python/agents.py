@@ -56,7 +56,8 @@ class PythonBed(Bed):
     def agent(self, *options, **settings):
         """Starts a further member, and waits until it is ready."""
         name = f"m{len(self.agents) + 1}"
-        agent = Member(self, name, "--no-deliveries", *options, address=f"{host()}:7946", **settings)
+        # On a fixed port, the first agent would wait for former members. A restart keeps the chosen port.
+        agent = Member(self, name, "--no-deliveries", *options, address=f"{host()}:0", **settings)
         agent.path = str(self.home / f"{name}.ctl")
         return agent.start()
 

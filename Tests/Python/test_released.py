@@ -45,6 +45,11 @@ def release(request: pytest.FixtureRequest) -> Release:
     return Release(Path(program).absolute())
 
 
+def edit(file: Path, old: str, new: str) -> None:
+    assert old in (text := file.read_text())
+    file.write_text(text.replace(old, new))
+
+
 def test_released_programs_work_with_either_package_and_either_agent(
     bed: PythonBed, release: Release
 ) -> None:
@@ -53,11 +58,15 @@ def test_released_programs_work_with_either_package_and_either_agent(
     for package, agent, tests in ("old", "new", PROGRAMS), ("new", "new", PROGRAMS), ("new", "old", SAMPLES):
         (tree := bed.home / f"{package}-package-{agent}-agent").mkdir()
         release.unpack(tree)
+        # On a fixed port, the first agent of every test would wait for former members.
+        edit(tree / "Tests/Python/agents.py", "{host()}:7946", "{host()}:0")
         omitted: list[str] = ["test_the_package_has_the_agents_version"]
         if package == "new":
             shutil.rmtree(tree / "Python")
             (tree / "Python").symlink_to(ROOT / "Python")
             omitted += PRIVATE
+            # The changelog's upgrade step for a program that accepts missing replies.
+            edit(tree / "Tests/Python/test_calls.py", 'ask("expired", ', 'ask("expired", partial=True, ')
         with (tree / "log").open("w") as log:
             # Its pytest.ini and conftest.py choose the package of that tree.
             runs[tree] = bed.spawn(
