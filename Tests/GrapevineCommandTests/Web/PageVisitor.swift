@@ -21,7 +21,7 @@ struct PageVisitor {
   /// Asks the agent at a control socket for the URL of its page.
   init(agent control: String) throws {
     let lines = try RunningProgram(["info", "--agent", control]).finish().output.split(separator: "\n")
-    try self.init(lines.first { $0.hasPrefix("web page") }.map(String.init))
+    try self.init(lines.first { $0.contains("web page") }.map(String.init))
   }
 
   func get(_ path: String, method: String = "GET", _ headers: [String: String] = [:], body: String = "")
