@@ -23,6 +23,7 @@ extension Membership {
       table.place(ofAnyRun: hello.sender) != nil
       || table.find(StableID(address: source).value).map { table[$0].isCurrent } ?? false
     affiliation.hasBootstrapped = contacts.hasNone(besides: own.address)
+    affiliation.isAlone = !sync.isNewcomer && others == 0 && contacts.namesNone(besides: own.address)
     // The nonce varies the sample, so that a retry can succeed where two long lists overlap only in part.
     let start: Int = Int(hello.nonce >> 40)
     let seeds: ArraySlice<Endpoint> = contacts.named
@@ -30,9 +31,9 @@ extension Membership {
       let seed: Endpoint = seeds[(start + step) % seeds.count]
       if seed != own.address, seed.isOfUse(to: source) { affiliation.add(seed: seed) }
     }
-    let others: Int = table.placesUsed - 1
-    for step in 0..<min(others, Self.sampleLimit) where !affiliation.isFull {
-      let place: Int = 1 + (start + step) % others
+    let entries: Int = table.placesUsed - 1
+    for step in 0..<min(entries, Self.sampleLimit) where !affiliation.isFull {
+      let place: Int = 1 + (start + step) % entries
       if table[place].isCurrent { affiliation.add(member: table[place].id) }
       // The initiator may have seen a remembered member leave since. Unlike an address, its run is still proof then.
       if table[place].isRecalled, table[place].isCurrent, !affiliation.isFull {
@@ -46,9 +47,8 @@ extension Membership {
   func isOwnCluster(_ theirs: Affiliation, at source: Endpoint, _ contacts: borrowing Contacts) -> Bool {
     if theirs.listsInitiator || theirs.name != 0 && table.find(theirs.name) != nil { return true }
     // The first member of a cluster knows nobody after it restarts without data. New members may reach a seed before we do.
-    if theirs.hasBootstrapped, contacts.named.contains(source) || theirs.name == 0 && theirs.isEmpty {
-      return true
-    }
+    if contacts.named.contains(source), theirs.hasBootstrapped || theirs.isAlone { return true }
+    if theirs.isAlone, theirs.name == 0 { return true }
     if contacts.named.contains(where: theirs.contains(seed:)) || theirs.contains(member: own.id) {
       return true
     }

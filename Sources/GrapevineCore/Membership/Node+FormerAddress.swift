@@ -33,8 +33,11 @@ extension Node {
     if let affiliation = challenge.affiliation {
       if membership.isOwnCluster(affiliation, at: source, links.contacts) { return true }
       links.free(slot)
-      membership.reject(challenge.sender, at: source, now: now)
-      avoidForeigner(now: now, into: &effects)
+      links.passive.remove(source)
+      links.lost.fail(source, now: now)
+      // A process without seeds may still turn out to be alone, so it is tried again.
+      if affiliation.hasSeeds { avoid(source) }
+      membership.noteUnlisted(challenge.sender, at: source, now: now)
       return false
     }
     // Without an affiliation, the member can only be asked for its name.
@@ -116,13 +119,13 @@ extension Membership {
     if sender.id == 0 || table.find(sender.id) != nil {
       leads.introductions.add(PeerRecord(id: sender.run, endpoint: sender.endpoint))
     } else {
-      reject(sender.run, at: sender.endpoint, now: now)
+      leads.foreigner = sender.endpoint
+      noteUnlisted(sender.run, at: sender.endpoint, now: now)
     }
   }
 
-  /// Records that a process does not belong to this cluster.
-  fileprivate mutating func reject(_ run: UInt64, at endpoint: Endpoint, now: Instant) {
-    leads.foreigner = endpoint
+  /// Schedules the report of a process that does not seem to belong to this cluster.
+  fileprivate mutating func noteUnlisted(_ run: UInt64, at endpoint: Endpoint, now: Instant) {
     guard leads.unlisted.count < CallTable.usualCapacity else { return }
     leads.unlisted.append((run, endpoint, now + rules.syncInterval.asNanoseconds))
   }

@@ -8,6 +8,8 @@ struct Affiliation: Equatable {
   var listsInitiator: Bool = false
   /// Whether the sender bootstrapped its cluster, and was never told to join another member.
   var hasBootstrapped: Bool = false
+  /// Whether the sender has no seeds, lists no live member, and no longer waits for members that it remembers.
+  var isAlone: Bool = false
   /// The ID of the sender's name; 0 if it has no name.
   var name: UInt64 = 0
   /// The hashes of the seeds' addresses, followed by the hashes of the members' IDs and runs.
@@ -24,7 +26,7 @@ struct Affiliation: Equatable {
 
   init(from cursor: inout Cursor) throws(DecodeError) {
     let flags: UInt8 = try cursor.read(UInt8.self)
-    (listsInitiator, hasBootstrapped) = (flags & 1 != 0, flags & 2 != 0)
+    (listsInitiator, hasBootstrapped, isAlone) = (flags & 1 != 0, flags & 2 != 0, flags & 4 != 0)
     name = try cursor.read(UInt64.self)
     seedCount = Int(try cursor.read(UInt8.self))
     while cursor.remaining > 0, !isFull { append(try cursor.read(UInt32.self)) }
@@ -32,13 +34,16 @@ struct Affiliation: Equatable {
   }
 
   func write(to writer: inout Writer) {
-    writer.write(UInt8(listsInitiator ? 1 : 0) | (hasBootstrapped ? 2 : 0))
+    var flags: UInt8 = listsInitiator ? 1 : 0
+    if hasBootstrapped { flags |= 2 }
+    if isAlone { flags |= 4 }
+    writer.write(flags)
     writer.write(name)
     writer.write(UInt8(seedCount))
     for index in 0..<count { writer.write(hashes[index]) }
   }
 
-  var isEmpty: Bool { count == 0 }
+  var hasSeeds: Bool { seedCount > 0 }
   var isFull: Bool { count == Self.hashLimit }
   var hasRoomForSeed: Bool { seedCount == count && seedCount < Self.seedLimit }
 

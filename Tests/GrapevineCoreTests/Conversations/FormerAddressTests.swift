@@ -130,6 +130,23 @@ struct FormerAddressTests {
     #expect(world.run(5_000) { members.allSatisfy { $0.node.memberCounts.alive == 3 } })
   }
 
+  @Test
+  func `a member finds the last survivor, which has restarted and remembers only a member that is gone`()
+    throws
+  {
+    let world = World()
+    let members = try production(in: world)
+    let disk = world.stop(members[1])
+    world.leave(members[2])
+    world.run(2_000)
+    let job = try start(4, id: 4, seeds: [1], in: world)
+    world.run(2_000)
+    world.crash(job)
+    let survivor = try world.start(1, id: 11, with: world.stop(members[0], isKill: true), World.tuples)
+    _ = try world.start(2, id: 12, with: disk, World.tuples)
+    #expect(world.run(30_000) { survivor.node.memberCounts.alive == 2 })
+  }
+
   @Test func `a new address of a seed's name is joined, although a lost member had it`() throws {
     let world = World()
     let members = try production(in: world)

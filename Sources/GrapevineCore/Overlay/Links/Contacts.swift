@@ -70,9 +70,12 @@ struct Contacts {
   /// Records that a member of this node's cluster has an address.
   mutating func didFindMember(at endpoint: Endpoint) { fresh.remove(endpoint) }
 
+  /// Whether this node has no seed but itself.
+  func namesNone(besides own: Endpoint?) -> Bool { !areAwaited && named.allSatisfy { $0 == own } }
+
   /// Whether this node has never had anybody to join but itself.
   func hasNone(besides own: Endpoint?) -> Bool {
-    !hasJoinedOthers && !areAwaited && all.allSatisfy { $0 == own }
+    !hasJoinedOthers && namesNone(besides: own)
   }
 
   mutating func didRefuse(at endpoint: Endpoint) {
