@@ -37,7 +37,7 @@ struct StreamNodeTests {
     let sender = try #require(nodes.last)
     let large = (0..<300_000).map { UInt8(truncatingIfNeeded: $0 &* 31 ^ $0 >> 8) }
     try await sender.broadcast("small")
-    try await sender.tuples.publish("key", "value")
+    try await sender.tuples.publish("key", "value", acknowledged: .taken)
     try await sender.broadcast(large)
     for node in nodes.dropLast() {
       var seen: Set<Int> = []

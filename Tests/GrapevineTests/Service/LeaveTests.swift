@@ -10,7 +10,8 @@ struct LeaveTests {
     async throws
   {
     var configuration = GossipNode.Configuration(bind: reservedAddress())
-    configuration.transport = kind
+    // Otherwise each join would first wait for former members.
+    (configuration.transport, configuration.waitsUntilReady) = (kind, false)
     var node = try await GossipNode(configuration)
     for _ in 0..<60 {
       try await node.join()

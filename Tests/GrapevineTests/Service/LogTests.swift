@@ -44,10 +44,10 @@ struct LogTests {
     let node = try await GossipNode(
       .init(dataDirectory: data.path, network: MemoryNetwork(), logger: log.logger))
     try await node.join()
-    try await node.tuples.publish("colour", "green")
+    try await node.tuples.publish("colour", "green", acknowledged: .taken)
     await node.leave()
     #expect(log.first("the file of the members of the last run is damaged")?.level == .warning)
-    #expect(log.first("its 1 tuple will be lost")?.level == .warning)
+    #expect(log.first("its 1 tuple will be lost")?.level == .info)
   }
 
   @Test func `a node that goes on joining logs why nobody answers`() async throws {

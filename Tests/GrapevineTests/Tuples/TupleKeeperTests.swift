@@ -298,7 +298,6 @@ struct TupleKeeperTests {
     #expect(storage.now.closed == 1)
     let watch = await node.tuples.watch()
     var iterator = watch.makeAsyncIterator()
-    #expect(await iterator.next() == .upToDate)
     #expect(await iterator.next() == nil)
     var changes = node.tuples.changes.makeAsyncIterator()
     #expect(await changes.next() == nil)
