@@ -53,13 +53,13 @@ final class DirectMailboxes<Element: DirectContent & Sendable>: Sendable {
     general.setOnRoom(onRoom)
   }
 
-  /// Returns whether the queue for a payload has room. Without a reader, a queue grows beyond its usual limits, to as many
-  /// bytes as a late loop over broadcasts receives.
+  /// Returns whether the node may confirm a payload. A queue without a reader grows to as many bytes as a late loop over
+  /// broadcasts receives. A queue with a reader applies back pressure through `admits` instead.
   func hasRoom(for payload: UnsafeRawBufferPointer, isTagged: Bool) -> Bool {
     let queue: Mailbox<Element> = state.withLock { mailbox(for: payload, isTagged: isTagged, in: $0) }
-    guard queue.isAtLimit else { return true }
+    guard queue.isAtLimit, !queue.isRead else { return true }
     let load: (count: Int, weight: Int) = queue.load
-    return !queue.isRead && load.weight + load.count * Self.elementOverhead < Inbox.defaultByteLimit
+    return load.weight + load.count * Self.elementOverhead < Inbox.defaultByteLimit
   }
 
   /// Returns whether the queue for a payload accepts it. A queue that has refused a payload refuses all until `reopen`.
