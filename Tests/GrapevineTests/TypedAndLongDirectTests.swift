@@ -113,12 +113,12 @@ struct TypedAndLongDirectTests {
     try await withPair { sender, receiver in
       var idle = receiver.directMessages.makeAsyncIterator()
       var squares = receiver.directMessages(of: Square.self).makeAsyncIterator()
-      for number in 0..<1_024 { try await sender.send("\(number)", to: second) }
+      for number in 0..<1_030 { try await sender.send("\(number)", to: second) }
       for number in 0..<1_100 {
         try await sender.send(Square(number: number), to: second)
         #expect(await squares.next()?.value.number == number)
       }
-      for number in 0..<1_024 { #expect(await idle.next()?.text == "\(number)") }
+      for number in 0..<1_030 { #expect(await idle.next()?.text == "\(number)") }
     }
   }
 }
