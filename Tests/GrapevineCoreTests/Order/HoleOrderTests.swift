@@ -207,7 +207,9 @@ struct HoleOrderTests {
       world.join(reader, [next.endpoint])
       try #require(world.run(5_000) { reader.node.links.slot(ofMember: next.id.value) != nil })
     }
-    world.run(500)
+    // Long enough for the evictor's answer, and too short for the holder's silent link to time out.
+    world.run(300)
+    try #require(reader.node.neighbourCount == 3)
     world.isLost = { _ in false }
     world.run(10_000)
     #expect(reader.deliveries.map(\.payload.count) == [500_500] && reader.gaps.isEmpty)
