@@ -18,6 +18,8 @@ final class SnapshotKeeper {
   /// Whether a snapshot was handed over of which it is not known yet whether it is on the disk.
   private var isUnsettled = false
   private var hasChanged = false
+  /// Whether the last snapshot listed no other member. After a crash, the node would then serve its old tuples alone.
+  private var isSavedAlone: Bool = false
   private var earliest = Instant()
   /// When the members are written again though they are the same.
   private var renewAt = Instant.never
@@ -67,7 +69,9 @@ final class SnapshotKeeper {
       case .lifecycle(.connected):
         taken.didJoin()
         noteChange()
-      case .member: noteChange()
+      case .member:
+        if exchange(&isSavedAlone, with: false) { (earliest, isUnsettled) = (Instant(), false) }
+        noteChange()
       default: break
       }
     }
@@ -88,7 +92,9 @@ final class SnapshotKeeper {
       if !isSettled { isDirty = true }
     }
     guard isDirty else { return }
-    writer.submit(StoredSnapshot(name: name, snapshot: members()))
+    let snapshot: MemberSnapshot = members()
+    writer.submit(StoredSnapshot(name: name, snapshot: snapshot))
+    isSavedAlone = snapshot.members.isEmpty
     isDirty = false
     isUnsettled = true
     earliest = now + Self.interval

@@ -33,6 +33,19 @@ struct SnapshotNodeTests {
     await founder.leave()
   }
 
+  @Test func `the first other member is saved without the usual pause between snapshots`() throws {
+    let keeper = try SnapshotKeeper(directory: temporary.path, name: "")
+    let joined = Event.member(.joined, StableID(name: "web"), MemberID(7), MemoryNetwork.endpoint(port: 9))
+    let now = Instant() + 1
+    keeper.note([.lifecycle(.connected)])
+    keeper.advance(now: now) { MemberSnapshot() }
+    keeper.note([joined])
+    #expect(keeper.deadline <= now)
+    keeper.advance(now: now) { storedSnapshot(1).snapshot }
+    keeper.note([joined])
+    #expect(keeper.deadline == now + SnapshotKeeper.interval)
+  }
+
   @Test("founds the cluster anew when none of them answers, which looks like one attempt")
   func founds() async throws {
     try remember([MemoryNetwork.endpoint(port: 9)])
