@@ -71,6 +71,8 @@ struct PackageTests {
       ("bind 127.0.0.1:7946\nadvertise 10.0.0.4:7946", "without a key"),
       ("keys file\nredis\non message:jobs=true", "redis-password"),
       ("keys file\nredis 127.0.0.1:6379\nanswer id", "redis-password"),
+      ("keys file\non message:a,message:b=true", "one event"),
+      ("keys file\non tuple:a/, failed=true", "one event"),
     ])
   func `an upgrade is refused if the new agent would refuse the settings`(settings: String, cause: String)
     throws
