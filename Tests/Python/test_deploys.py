@@ -165,6 +165,13 @@ def test_invalid_options_raise_and_change_nothing(address: str) -> None:
         assert kill_and_await_restart(node.path)["tags"] == {"a": "1"}
 
 
+def test_a_network_address_needs_a_key_or_insecure(bed: PythonBed) -> None:
+    with pytest.raises(grapevine.Error, match="without a key"):
+        grapevine.start(bind="0.0.0.0:0", keys=None)
+    with grapevine.start(bind="0.0.0.0:0", insecure=True) as node:
+        assert info(node.path)["openToNetwork"]
+
+
 def test_options_are_checked_while_another_process_rewrites_the_record(address: str) -> None:
     with grapevine.start(bind=address) as node, open(Path(node.path).with_name("start.lock")) as lock:
         record: Path = Path(node.path).with_suffix(".json")
@@ -206,7 +213,11 @@ def test_a_corrected_seed_reaches_an_agent_that_is_still_joining(bed: PythonBed,
 
 def test_seeds_with_which_the_agent_cannot_start_are_withdrawn(bed: PythonBed, address: str) -> None:
     worker = Worker(bed, bind=address, data="data", join_timeout="1s")
-    worker.process.send_signal(signal.SIGSTOP)
+    # The worker must not be stopped while it holds the folder's lock.
+    with open(Path(worker.path).with_name("start.lock")) as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        worker.process.send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, worker.process.pid, os.WSTOPPED | os.WNOWAIT)
     os.kill(info(worker.path)["process"], signal.SIGKILL)
     with pytest.raises(grapevine.Error, match="no seed responded"):
         grapevine.start(bind=address, data="data", join_timeout="1s", join=f"{host()}:9", timeout=PATIENCE)
