@@ -8,6 +8,7 @@ try await first.tuples.publish("colour", "green")  // `tuples` is the replicated
 
 let second = try await GossipNode(.init(bind: "127.0.0.1:0"))
 try await second.join(first.localEndpoint.text)  // any member can be the seed
+await second.waitUntilReady()  // until the map has arrived
 
 try await first.broadcast("hello")
 for await message in second.messages.prefix(1) { print(message.text) }
