@@ -116,7 +116,7 @@ extension MetricHelp {
     parity_received Parity fragments received for forward error correction of large messages.
     links_up Links to neighbours that were established.
     links_down Links to neighbours that were closed or lost, for any reason. A steady rise without membership changes suggests an unstable network.
-    unread The number of messages dropped because your program had never started to read messages.
+    unread The number of broadcasts and requests dropped because their queue was full and your program had no loop to read them.
     missed The number of messages that your program missed because it had stopped reading. events() reports which messages were missed.
     undecodable The number of typed messages that could not be decoded.
     events_lost The number of events dropped because the logger, or a reader of events() or members, fell behind.
