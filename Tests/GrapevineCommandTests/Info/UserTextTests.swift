@@ -159,7 +159,7 @@ struct UserTextTests {
   }
 
   private func expectAnswers(of control: String, hasRegion: Bool) throws {
-    #expect(try blockUntil { try ask(control, "tuple-get plain").first?["value"] != nil })
+    #expect(try blockUntil { try ask(control, "tuple-get plain").first?["key"] != nil })
     if hasRegion { #expect(try blockUntil { try ask(control, "info").last?["regions"] != nil }) }
     for request in ["links", "near", "counters", "tuple-list % brief", "tuple-list % keys"] {
       #expect(try ask(control, request).last?["end"] != nil, "\(request)")
