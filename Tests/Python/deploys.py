@@ -1,7 +1,9 @@
 """A worker that keeps using its agent while a deploy happens, and reports what it has noticed."""
 
+import fcntl
 import json
 import os
+import signal
 import subprocess
 from pathlib import Path
 from typing import Any
@@ -90,3 +92,14 @@ def next_version(bed: PythonBed, fault: str = "") -> str:
         f'#!/bin/sh\n[ "$1" = --version ] && exec echo grapevine 99.0.0\n{fault}\nexec {bed.program} "$@"\n')
     script.chmod(0o755)
     return str(script)
+
+
+def freeze(programs: list[subprocess.Popen[str]], agent: str) -> None:
+    """Stops programs that share an agent. A program that was stopped with a lock would block all others."""
+    path: Path = Path(agent)
+    with open(path.with_suffix(".lock"), "a") as claim, open(path.with_name("start.lock")) as turn:
+        for lock in claim, turn:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+        for program in programs:
+            program.send_signal(signal.SIGSTOP)
+            os.waitid(os.P_PID, program.pid, os.WSTOPPED | os.WNOWAIT)

@@ -13,7 +13,7 @@ from unittest.mock import patch
 
 import pytest
 from agents import PATIENCE, PythonBed, host, once_served, until
-from deploys import Worker, check_tuples, next_version
+from deploys import Worker, check_tuples, freeze, next_version
 from test_sharing import info
 
 import grapevine
@@ -213,11 +213,7 @@ def test_a_corrected_seed_reaches_an_agent_that_is_still_joining(bed: PythonBed,
 
 def test_seeds_with_which_the_agent_cannot_start_are_withdrawn(bed: PythonBed, address: str) -> None:
     worker = Worker(bed, bind=address, data="data", join_timeout="1s")
-    # The worker must not be stopped while it holds the folder's lock.
-    with open(Path(worker.path).with_name("start.lock")) as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        worker.process.send_signal(signal.SIGSTOP)
-        os.waitid(os.P_PID, worker.process.pid, os.WSTOPPED | os.WNOWAIT)
+    freeze([worker.process], worker.path)
     os.kill(info(worker.path)["process"], signal.SIGKILL)
     with pytest.raises(grapevine.Error, match="no seed responded"):
         grapevine.start(bind=address, data="data", join_timeout="1s", join=f"{host()}:9", timeout=PATIENCE)

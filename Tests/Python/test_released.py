@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 import pytest
 from agents import PATIENCE, PythonBed, host, once_served, until
 from Bed import ROOT, Agent
-from deploys import Worker, check_tuples
+from deploys import Worker, check_tuples, freeze
 from holders import KINDS, Holder, is_written_by
 from test_sharing import info
 
@@ -219,8 +219,7 @@ def test_a_deploy_upgrades_the_agent_of_a_released_package_which_then_restarts_t
         check_tuples(node, old)
     assert old.report()["losses"].count("disconnected") == 1
     # Only the released package can restart the agent.
-    for program in new:
-        program.send_signal(signal.SIGSTOP)
+    freeze(new, old.path)
     os.kill(killed := info(old.path)["process"], signal.SIGKILL)
     until(once_served(lambda: info(old.path).get("process", killed) != killed and is_current()))
     for program in new:
