@@ -161,7 +161,9 @@ struct UserTextTests {
   private func expectAnswers(of control: String, hasRegion: Bool) throws {
     #expect(try blockUntil { try ask(control, "tuple-get plain").first?["key"] != nil })
     if hasRegion { #expect(try blockUntil { try ask(control, "info").last?["regions"] != nil }) }
-    for request in ["links", "near", "counters", "tuple-list % brief", "tuple-list % keys"] {
+    // `near` fails until the agent has measured a round trip.
+    #expect(try blockUntil { try ask(control, "near").last?["end"] != nil })
+    for request in ["links", "counters", "tuple-list % brief", "tuple-list % keys"] {
       #expect(try ask(control, request).last?["end"] != nil, "\(request)")
     }
     for command in [["info"], ["health"], ["members"], ["tuples", "list"]] {
