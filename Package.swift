@@ -70,7 +70,7 @@ let package = Package(
     .target(name: "GrapevinePlatform"),
     // Before glibc 2.34 all of the resolver is in libresolv, and since then a part of it.
     .target(
-      name: "CGrapevineLinux", path: "Sources/CLinux",
+      name: "CGrapevineLinux", path: "Sources/C/Linux",
       linkerSettings: [.linkedLibrary("resolv", .when(platforms: [.linux]))]),
     .target(
       name: "GrapevineTransport",
@@ -90,7 +90,7 @@ let package = Package(
       name: "GrapevineTesting", dependencies: ["Grapevine", "GrapevineCore", "GrapevineTransport"],
       swiftSettings: settings),
     .systemLibrary(
-      name: "CGrapevineSQLite", path: "Sources/CSQLite", pkgConfig: config("sqlite3"),
+      name: "CGrapevineSQLite", path: "Sources/C/SQLite", pkgConfig: config("sqlite3"),
       providers: [.apt(["libsqlite3-dev"]), .brew(["sqlite3"])]),
     .target(
       name: "GrapevineStore",
@@ -101,7 +101,7 @@ let package = Package(
       swiftSettings: settings
     ),
     .systemLibrary(
-      name: "CGrapevinePostgres", path: "Sources/CPostgres", pkgConfig: config("libpq"),
+      name: "CGrapevinePostgres", path: "Sources/C/Postgres", pkgConfig: config("libpq"),
       providers: [.apt(["libpq-dev"]), .brew(["libpq"])]),
     .target(
       name: "GrapevinePostgres",
@@ -110,16 +110,16 @@ let package = Package(
       ],
       swiftSettings: settings),
     .systemLibrary(
-      name: "CGrapevineSodium", path: "Sources/CSodium", pkgConfig: config("libsodium"),
+      name: "CGrapevineSodium", path: "Sources/C/Sodium", pkgConfig: config("libsodium"),
       providers: [.apt(["libsodium-dev"]), .brew(["libsodium"])]),
     .systemLibrary(
-      name: "CGrapevineOpenSSL", path: "Sources/COpenSSL", pkgConfig: config("libcrypto"),
+      name: "CGrapevineOpenSSL", path: "Sources/C/OpenSSL", pkgConfig: config("libcrypto"),
       providers: [.apt(["libssl-dev"]), .brew(["openssl@3"])]),
-    .target(name: "CGrapevineLoader", path: "Sources/CLoader"),
+    .target(name: "CGrapevineLoader", path: "Sources/C/Loader"),
     // Loads the library with the first key: agents without keys are smaller.
     .target(
       name: "CGrapevineCipher", dependencies: ["CGrapevineOpenSSL", "CGrapevineLoader"],
-      path: "Sources/CCipher"),
+      path: "Sources/C/Cipher"),
     .target(
       name: "GrapevineSecurity",
       dependencies: [
@@ -127,7 +127,7 @@ let package = Package(
       ],
       swiftSettings: settings),
     // Loads libzstd with the first compression, and needs nothing of it to be built.
-    .target(name: "CGrapevineZstd", dependencies: ["CGrapevineLoader"], path: "Sources/CZstd"),
+    .target(name: "CGrapevineZstd", dependencies: ["CGrapevineLoader"], path: "Sources/C/Zstd"),
     .target(
       name: "GrapevineCompression", dependencies: ["GrapevineCore", "CGrapevineZstd"], swiftSettings: settings
     ),
@@ -157,7 +157,7 @@ let package = Package(
         "GrapevineStore", "GrapevineCompression", "GrapevineDialect", "GossipPython", "ClojureGossip",
       ],
       swiftSettings: settings),
-    .target(name: "CGrapevineProcess", path: "Sources/CProcess"),
+    .target(name: "CGrapevineProcess", path: "Sources/C/Process"),
     .target(
       name: "GrapevineClient",
       dependencies: [
@@ -175,9 +175,9 @@ let package = Package(
 
     // The web page, in a program of its own: agents without it load no server for browsers.
     .systemLibrary(
-      name: "CGrapevineMicroHTTPD", path: "Sources/CMicroHTTPD", pkgConfig: config("libmicrohttpd"),
+      name: "CGrapevineMicroHTTPD", path: "Sources/C/MicroHTTPD", pkgConfig: config("libmicrohttpd"),
       providers: [.apt(["libmicrohttpd-dev"]), .brew(["libmicrohttpd"])]),
-    .target(name: "CGrapevineWebPage", path: "Sources/CWebPage", exclude: ["page"]),
+    .target(name: "CGrapevineWebPage", path: "Sources/C/WebPage", exclude: ["page"]),
     .executableTarget(
       name: "GrapevineWebCommand",
       dependencies: [

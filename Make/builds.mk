@@ -62,7 +62,7 @@ lib: toolchain  ## Use: Build the libraries, for Swift with their modules and li
 	GRAPEVINE_LIBRARY=dynamic $(LIBRARY)
 	cp $(LIBRARY_BIN)/libGrapevine.* out/lib/
 	cp $(LIBRARY_MODULES:%=$(LIBRARY_BIN)/Modules/%.swiftmodule) out/lib/modules/
-	cp -R Sources/CLinux/include out/lib/modules/CLinux
+	cp -R Sources/C/Linux/include out/lib/modules/CLinux
 	printf 'module CGrapevineLinux {\n  header "CLinux.h"\n  export *\n}\n' >out/lib/modules/CLinux/module.modulemap
 
 # The library for C, and programs that `test-all` runs: one drives all of it, with either of its files, and one is in Swift.

@@ -6,7 +6,7 @@ import TestSupport
 enum Compiler {
   /// Folders with a `module.modulemap` of C libraries that the modules need.
   private static let libraries = [
-    "Sources/CSQLite", "Sources/CPostgres", "Sources/CSodium", "Sources/COpenSSL", "Dialects/CZeroMQ",
+    "Sources/C/SQLite", "Sources/C/Postgres", "Sources/C/Sodium", "Sources/C/OpenSSL", "Dialects/CZeroMQ",
   ]
 
   /// The modules that the complete programs of the manual can use.

@@ -17,7 +17,7 @@ struct WebEndToEndTests {
     #expect(
       page.headers["content-security-policy"]?.hasPrefix("default-src 'none'; script-src 'self';") == true)
     #expect(page.headers["x-content-type-options"] == "nosniff" && page.headers["x-frame-options"] == "DENY")
-    let folder = Repository.root.appending(path: "Sources/CWebPage/page")
+    let folder = Repository.root.appending(path: "Sources/C/WebPage/page")
     for file in try FileManager.default.contentsOfDirectory(atPath: folder.path) {
       let answer = try web.get("/" + file)
       #expect(answer.status == 200, "\(file) is missing in CWebPage.c")
