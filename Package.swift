@@ -47,17 +47,11 @@ let package = Package(
     .library(name: "GrapevinePostgres", targets: ["GrapevinePostgres"]),
     .library(name: "GrapevineSecurity", targets: ["GrapevineSecurity"]),
     .library(name: "GrapevineCompression", targets: ["GrapevineCompression"]),
-    .library(name: "GrapevineCore", targets: ["GrapevineCore"]),
     .library(name: "Pittacus", targets: ["Pittacus"]),
-    .library(name: "ZGossip", targets: ["ZGossip"]),
     .library(name: "ZGossipNode", targets: ["ZGossipNode"]),
-    .library(name: "ZGossipBridge", targets: ["ZGossipBridge"]),
-    .library(name: "ZeroMQ", targets: ["ZeroMQ"]),
     .library(name: "GossipPython", targets: ["GossipPython"]),
     .library(name: "ClojureGossip", targets: ["ClojureGossip"]),
-    .library(name: "GrapevineDialectNode", targets: ["GrapevineDialectNode"]),
     .library(name: "GrapevineBridge", targets: ["GrapevineBridge"]),
-    .library(name: "GrapevineSimulator", targets: ["GrapevineSimulator"]),
     .executable(name: "grapevine", targets: ["GrapevineCommand"]),
     .executable(name: "grapevine-web", targets: ["GrapevineWebCommand"]),
     .executable(name: "grapevine-zgossip", targets: ["GrapevineZGossipCommand"]),
@@ -222,13 +216,6 @@ let package = Package(
       name: "GrapevineBridge",
       dependencies: ["Grapevine", "GrapevineCore", "GrapevineTransport", "GrapevineDialect"],
       path: "Dialects/GrapevineBridge", swiftSettings: settings),
-    // Other names for parts of GrapevineBridge and ZGossipNode, which programs may import.
-    .target(
-      name: "GrapevineDialectNode", dependencies: ["GrapevineBridge"], path: "Dialects/GrapevineDialectNode",
-      swiftSettings: settings),
-    .target(
-      name: "ZGossipBridge", dependencies: ["ZGossipNode"], path: "Dialects/ZGossipBridge",
-      swiftSettings: settings),
     .executableTarget(
       name: "GrapevineZGossipCommand",
       dependencies: [
@@ -363,8 +350,7 @@ let package = Package(
     .testTarget(
       name: "GrapevineBridgeTests",
       dependencies: [
-        "TestSupport", "GrapevineBridge", "Grapevine", "GrapevineDialectNode", "GossipPython",
-        "ClojureGossip",
+        "TestSupport", "GrapevineBridge", "Grapevine", "GossipPython", "ClojureGossip",
         "GrapevineDialect", "GrapevineTransport", "GrapevineCore",
       ],
       swiftSettings: settings),
@@ -383,7 +369,7 @@ let package = Package(
     .testTarget(
       name: "ZGossipNodeTests",
       dependencies: [
-        "GrapevinePlatform", "ZGossipNode", "ZGossipBridge", "ZGossip", "ZeroMQ", "Grapevine",
+        "GrapevinePlatform", "ZGossipNode", "ZGossip", "ZeroMQ", "Grapevine",
         "GrapevineTransport",
         "GrapevineCore", "DialectTestSupport", "TestSupport",
       ],

@@ -2,9 +2,9 @@
 
 import ClojureGossip
 import GossipPython
+import GrapevineBridge
 import GrapevineCore
 import GrapevineDialect
-import GrapevineDialectNode  // The other name of a part of GrapevineBridge, by which programs may import it.
 import TestSupport
 import Testing
 

@@ -6,7 +6,6 @@ import GrapevineTransport
 import TestSupport
 import Testing
 import ZGossip
-import ZGossipBridge  // The other name of a part of ZGossipNode, by which programs may import it.
 import ZGossipNode
 
 @Suite("Bridges carry tuples as they are", .timeLimit(.minutes(5)))
