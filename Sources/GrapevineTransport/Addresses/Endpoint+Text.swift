@@ -1,7 +1,4 @@
 // How an endpoint is written.
-//
-// IPv6 follows RFC 5952: lower case, no leading zeros, the longest run of two or more zero groups as `::`. So
-// one endpoint has one text, and texts can be compared by eye.
 
 import GrapevineCore
 import GrapevinePlatform
@@ -32,36 +29,11 @@ extension Endpoint: CustomStringConvertible {
     if let ipv4 {
       return "\(ipv4 >> 24).\(ipv4 >> 16 & 0xff).\(ipv4 >> 8 & 0xff).\(ipv4 & 0xff)"
     }
-    let zeros = longestZeroRun
-    var text = ""
-    var index = 0
-    while index < 8 {
-      if index == zeros.lowerBound, !zeros.isEmpty {
-        text += "::"
-        index = zeros.upperBound
-        continue
-      }
-      if !text.isEmpty, !text.hasSuffix(":") { text += ":" }
-      text += String(group(index), radix: 16)
-      index += 1
+    return withUnsafeTemporaryAllocation(of: CChar.self, capacity: Int(INET6_ADDRSTRLEN)) { text in
+      var address: (UInt64, UInt64) = (high.bigEndian, low.bigEndian)
+      return inet_ntop(AF_INET6, &address, text.baseAddress, socklen_t(text.count)).map(String.init(cString:))
+        ?? ""
     }
-    return text
-  }
-
-  /// Returns the 16-bit group at `index`, 0 to 7, the leftmost first.
-  private func group(_ index: Int) -> UInt64 {
-    (index < 4 ? high : low) >> UInt64(48 - 16 * (index & 3)) & 0xffff
-  }
-
-  /// The first of the longest runs of zero groups; empty when none has two groups.
-  private var longestZeroRun: Range<Int> {
-    var longest = 0..<0
-    var start = 0
-    for index in 0...8 where index == 8 || group(index) != 0 {
-      if index - start > max(longest.count, 1) { longest = start..<index }
-      start = index + 1
-    }
-    return longest
   }
 
   /// The name of the interface, or its number when no interface has it.
