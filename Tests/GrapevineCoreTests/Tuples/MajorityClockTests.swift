@@ -74,6 +74,15 @@ struct MajorityClockTests {
     #expect(members[2].node.wrongClockLead == .seconds(-300))
   }
 
+  @Test func `a correct clock counts again when the wrong majority has left`() throws {
+    let members = try cluster(errors: [0, 300_000, 300_000])
+    #expect(members[0].node.wrongClockLead == .seconds(-300))
+    for member in members.dropFirst() { world.leave(member) }
+    world.run(5_000)
+    try world.publish("k", [1], by: members[0])
+    #expect(members[0].node.tupleCount == 1)
+  }
+
   @Test func `clocks that jump together never count as wrong`() throws {
     let members = try cluster(errors: [0, 0, 0])
     for member in members { member.clockError = 3_600_000 }

@@ -52,6 +52,8 @@ extension Node {
     // After the clock was set, the neighbours have to report their clocks again.
     guard !tuples.watch.isSet(tuples.clock) else { return nil }
     let lead: Int64 = tuples.neighbourClocks.majority.lead(of: tuples.clock.origin)
-    return lead.magnitude > tuples.clock.skew ? .seconds((lead &+ lead.signum() * 500) / 1_000) : nil
+    // When all other members have left or were forgotten, no majority remains. It may have been the one with the wrong clocks.
+    guard lead.magnitude > tuples.clock.skew, !links.up.isEmpty || isCutOff else { return nil }
+    return .seconds((lead &+ lead.signum() * 500) / 1_000)
   }
 }
