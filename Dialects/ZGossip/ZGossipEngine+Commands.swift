@@ -97,6 +97,9 @@ extension ZGossipEngine {
 
   /// Counters of the exchange between nodes of ours.
   public var replicaCounters: Counters { replica.counters }
+
+  /// The updates that were sent to other replicas.
+  package var newsSent: UInt64 { replica.newsCounters.sent }
 }
 
 extension ZGossipEngine {

@@ -282,6 +282,9 @@ public actor ZGossipNode {
   /// Counters of the exchange with other nodes of Grapevine.
   public var replicaCounters: Counters { driver.engine.replicaCounters }
 
+  /// The updates that were sent to other Grapevine nodes.
+  package var newsSent: UInt64 { driver.engine.newsSent }
+
   // MARK: The end
 
   /// zgossip's $TERM: ends the node, and gives back its thread.

@@ -69,8 +69,8 @@ final class NodeTarget: FuzzTarget {
       preconditionFailure("\(error)")
     }
     node.join([], now: now, into: &effects)
-    link(neighbour, id: 2, level: number % 5 == 4 ? .release4 : .current)
-    link(second, id: 3, level: .release4)
+    link(neighbour, id: 2)
+    link(second, id: 3)
     precondition(node.neighbourCount == 2, "the handshakes of the harness do not work")
     node.assumeMembers([(MemberID(2), neighbour), (MemberID(3), second)], now: now)
     for level in DeliveryLevel.allCases { broadcast(level) }
@@ -211,7 +211,7 @@ final class NodeTarget: FuzzTarget {
   }
 
   /// Makes a link by the handshake, as a peer would.
-  private func link(_ endpoint: Endpoint, id: UInt64, level: ProtocolLevel) {
+  private func link(_ endpoint: Endpoint, id: UInt64) {
     open(endpoint) { Hello(nonce: 5, sender: id).write(to: &$0) }
     guard effects.datagrams.count == 1 else { return }
     var cookie: UInt64 = 0
@@ -226,8 +226,8 @@ final class NodeTarget: FuzzTarget {
     effects.removeDatagrams()
     open(endpoint) {
       Connect(
-        nonce: 5, cookie: cookie, sender: id, need: .high, window: 64, extensions: [.compression, .slices],
-        slicedLimit: 8_192, level: level
+        nonce: 5, cookie: cookie, sender: id, need: .high, window: 64,
+        features: PeerFeatures(extensions: [.required, .compression, .slices], slicedLimit: 8_192)
       ).write(to: &$0)
     }
     settle()

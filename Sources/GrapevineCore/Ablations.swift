@@ -52,10 +52,6 @@ package struct Ablations: OptionSet, Sendable, Equatable {
   /// Tuples: a released tombstone leaves nothing.
   package static let removedKeys: Ablations = Ablations(rawValue: 1 << 23)
 
-  /// Handshakes: the node states no level, as those of 0.4.0 do.
-  package static let levels: Ablations = Ablations(rawValue: 1 << 24)
-  /// Broadcasts: the node has no system lane and states no level, as those of 0.3.0 do.
-  package static let lanes: Ablations = Ablations(rawValue: 1 << 25)
   /// Order: the messages of a run do not follow those of its member's earlier runs.
   package static let earlierRuns = Ablations(rawValue: 1 << 26)
   /// Tuples: a node writes although a majority contradicts its clock, as it does where no majority exists.

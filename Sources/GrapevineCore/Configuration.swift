@@ -443,15 +443,12 @@ public struct Configuration: Sendable, Equatable {
 
 // Sizes and features that follow from the options.
 extension Configuration {
-  /// The features of the protocol that this node has beyond version 1.
-  var extensions: Extensions {
-    Extensions([.ages, .urgency, .lateAcknowledgements])
-      .union(tellsCoordinates ? .coordinates : []).union(compression != nil ? .compression : [])
-      .union(slicedLimit > 0 ? .slices : []).union(ablations.contains(.lanes) ? [] : .lanes)
+  /// What this node states in its handshakes.
+  var features: PeerFeatures {
+    let extensions: Extensions = Extensions.required.union(tellsCoordinates ? .coordinates : [])
+      .union(compression != nil ? .compression : []).union(slicedLimit > 0 ? .slices : [])
+    return PeerFeatures(extensions: extensions, slicedLimit: slicedLimit)
   }
-
-  /// The level of the protocol that this node states.
-  var level: ProtocolLevel { ablations.isDisjoint(with: [.lanes, .levels]) ? .current : .release4 }
 
   /// Whether the node considers distances between members.
   var usesRegions: Bool {

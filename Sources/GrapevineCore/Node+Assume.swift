@@ -36,7 +36,7 @@ extension Links {
     link.peer = record.id
     link.sendKey = isInitiator ? keys.fromInitiator : keys.fromResponder
     link.receiveKey = isInitiator ? keys.fromResponder : keys.fromInitiator
-    (link.extensions, link.handshake.level) = (extensions, configuration.level)
+    link.extensions = configuration.features.extensions
     link.establish(peerWindow: window.share, now: now)
     links.occupy(slot, with: link)
     didComeUp(slot, counters: &counters, into: &effects)

@@ -81,8 +81,7 @@ extension Node {
     if eliciting {
       links[slot].didSend(length: writer.count, hasProbe: hasProbe, now: now)
       links[slot].watch.expectsLateReports =
-        links[slot].extensions.contains(.lateAcknowledgements)
-        && (broadcasts.digests.pace.isSteady(now: now) || lane.broadcasts.digests.pace.isSteady(now: now))
+        broadcasts.digests.pace.isSteady(now: now) || lane.broadcasts.digests.pace.isSteady(now: now)
       links.awaiting.insert(slot)
     } else {
       links[slot].didSendSilent(length: writer.count)

@@ -164,7 +164,7 @@ extension Node {
     askHeirs(now: now)
     let isHandedOver =
       broadcasts.isHandedOver(to: links.up) && isInherited(now: now) && membership.hasTold(links.up)
-      && transfers.isHandedOver(routes, heirs: heirLinks) && !insistsOnHandover(now: now)
+      && transfers.isHandedOver(routes, heirs: heirs.staying) && !insistsOnHandover(now: now)
     if phaseDeadline != .never { phaseDeadline = handoverDeadline(now: now) }
     let isOver = now >= phaseDeadline || phaseDeadline == .never
     // First, so that a handover whose time is over ends, also while messages have more.

@@ -82,7 +82,7 @@ extension Node {
     }
     if elicits {
       let isLong: Bool = datagram.byteCount > ReceivedFrames.longFrame
-      links[slot].received.acknowledge(after: acknowledgeDelay(slot, now: now), isLong: isLong, now: now)
+      links[slot].received.acknowledge(after: acknowledgeDelay(now: now), isLong: isLong, now: now)
       if links.window.isSurveyDue(now: now) { surveyLinks(now: now, into: &effects) }
     }
     // A digest that is due anyway travels with an acknowledgement that is.
@@ -95,7 +95,7 @@ extension Node {
   /// Acknowledges the frame behind a hole at once, as QUIC does (RFC 9000 §13.2.1). The other end answers with a digest.
   @inline(never)
   private mutating func reportHole(_ slot: Int, now: Instant) {
-    let isDueOnLane: Bool = lane.links.contains(slot) && lane.broadcasts.digests.takeHole(on: slot, now: now)
+    let isDueOnLane: Bool = lane.broadcasts.digests.takeHole(on: slot, now: now)
     if broadcasts.digests.takeHole(on: slot, now: now) || isDueOnLane {
       links[slot].received.acknowledgeProbe(now: now)
     }
@@ -117,7 +117,7 @@ extension Node {
     }
     if findings.hasHole {
       broadcasts.didLoseFrame(on: slot, now: now)
-      if lane.isAwake, lane.links.contains(slot) { lane.broadcasts.didLoseFrame(on: slot, now: now) }
+      if lane.isAwake { lane.broadcasts.didLoseFrame(on: slot, now: now) }
     }
     // After long frames of one host, the link returns to datagrams by itself.
     if let length = findings.tooLong, length <= configuration.datagramLimit {
@@ -137,9 +137,8 @@ extension Node {
   /// How long a neighbour's frame waits for others that are acknowledged with it. Fragments of large messages are paced by
   /// acknowledgements, so these do not wait for long.
   @inline(__always)
-  private func acknowledgeDelay(_ slot: Int, now: Instant) -> Nanoseconds {
-    links[slot].extensions.contains(.lateAcknowledgements) && transfers.occupied.isEmpty
-      && history.download == nil
+  private func acknowledgeDelay(now: Instant) -> Nanoseconds {
+    transfers.occupied.isEmpty && history.download == nil
       ? max(
         broadcasts.digests.pace.acknowledgeDelay(now: now),
         lane.isAwake ? lane.broadcasts.digests.pace.acknowledgeDelay(now: now) : 0) : links.acknowledgeDelay

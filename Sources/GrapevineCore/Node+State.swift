@@ -74,7 +74,7 @@ extension Node {
     }
     backlog.heldBack = order.held.count
     backlog.isHandedOver =
-      broadcasts.isHandedOver(to: links.up) && lane.broadcasts.isHandedOver(to: lane.links)
+      broadcasts.isHandedOver(to: links.up) && lane.broadcasts.isHandedOver(to: links.up)
       && transfers.isHandedOver(routes)
     backlog.linksAtLimit = limits.isOn ? ((limits.held | limits.heldControl) & links.up).count : 0
     return backlog

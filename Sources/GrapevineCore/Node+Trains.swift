@@ -38,7 +38,6 @@ extension Node {
 
   /// Handles WINDOW and PADDING.
   mutating func onFlowControl(_ kind: UInt8, _ slot: Int, from cursor: inout Cursor) throws(DecodeError) {
-    guard links[slot].level >= .release5 else { throw .unknownKind }
     guard kind == MessageKind.window else {
       _ = try cursor.readBytes(UInt64(cursor.remaining))
       return

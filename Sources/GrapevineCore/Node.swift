@@ -179,15 +179,16 @@ extension Node {
       for slot in changes.up {
         broadcasts.linkUp(slot, links, now: now)
         beginFloors(on: slot, now: now)
-        lane.linkUp(slot, links, isFirst: lifecycle == .joining, now: now)
-        if lifecycle == .leaving { broadcasts.handOver(to: slot, now: now) }
-        if lifecycle == .leaving, lane.links.contains(slot) { lane.broadcasts.handOver(to: slot, now: now) }
+        lane.linkUp(slot, links, now: now)
+        if lifecycle == .leaving {
+          broadcasts.handOver(to: slot, now: now)
+          lane.broadcasts.handOver(to: slot, now: now)
+        }
         announceMeeting(on: slot, now: now)
         overlay.algorithm.linkUp(slot, &links, now: now, counters: &counters, into: &effects)
         membership.linkUp(
           slot, peer: links[slot].peer, endpoint: links[slot].endpoint, now: now)
-        tuples.hasReleasedMembers = lane.sharing.isShared
-        tuples.linkUp(slot, peer: links[slot].peer, provesRemovals: lane.links.contains(slot), now: now)
+        tuples.linkUp(slot, peer: links[slot].peer, now: now)
         tuples.follow(links[slot].path, on: slot)
         tuples.compareClocks(slot, now: now)
         transfers.linkUp(slot, routes)
@@ -302,7 +303,7 @@ extension Node {
     switch payload[1] {
     case SystemMessage.calls: onCall(payload, run, age: age, now: now, into: &effects)
     case SystemMessage.forget: onForget(payload, now: now, into: &effects)
-    case SystemMessage.shared: lane.sharing.didHear(age: age, now: now)
+    case SystemMessage.awaitingSeed: onAwaitingSeed(payload, age: age, now: now, into: &effects)
     case SystemMessage.conflict: onConflict(payload, into: &effects)
     case SystemMessage.meeting: onMeeting(payload, run, age: age, now: now)
     case SystemMessage.slow: onSlow(payload, age: age, now: now, into: &effects)

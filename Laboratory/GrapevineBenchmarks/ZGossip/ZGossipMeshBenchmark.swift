@@ -72,7 +72,7 @@ enum ZGossipMeshBenchmark {
     var sum: UInt64 = 0
     for member in members {
       let counters = await member.node.replicaCounters
-      sum += counters.tupleNewsSent + counters.tuplesRepaired
+      sum += await member.node.newsSent + counters.tuplesRepaired
     }
     return sum
   }

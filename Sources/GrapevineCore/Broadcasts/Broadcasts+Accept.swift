@@ -10,11 +10,11 @@ struct GossipPrefix {
   /// The same without urgency.
   var unhurried: GossipPrefix { GossipPrefix(age: age) }
 
-  /// Reads a message if it is AGE, EARLY_AGE or URGENT, and returns whether it was.
+  /// Reads a message if it is AGE or URGENT, and returns whether it was.
   @inline(__always)
   mutating func read(_ kind: UInt8, from cursor: inout Cursor) throws(DecodeError) -> Bool {
     switch kind {
-    case MessageKind.age, MessageKind.earlyAge:
+    case MessageKind.age:
       age = UInt32(truncatingIfNeeded: try cursor.readVariable(in: 1...UInt64(UInt32.max)))
     case MessageKind.urgent: isUrgent = true
     default: return false

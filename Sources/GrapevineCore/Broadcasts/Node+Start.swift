@@ -10,7 +10,6 @@ extension Node {
     findHistory()
     if broadcasts.store.nextUnhandled != nil { history.unhandledAt = now }
     if broadcasts.past.isReturning { broadcasts.seekUnhandled(on: slot, links, now: now) }
-    guard links[slot].level >= .release5 else { return }
     let handshake: LinkHandshake = links[slot].handshake
     let hasStarts: Bool =
       !handshake.isOurs && broadcasts.streams.keepStarts(for: slot, accepting: handshake.cookie, now: now)
@@ -32,14 +31,14 @@ extension Node {
     asking: Bool, from slot: Int, entries cursor: inout Cursor, now: Instant, into effects: inout Effects
   ) throws(DecodeError) {
     for _ in 0..<(try cursor.read(UInt8.self)) {
-      let (entry, high): (DigestEntry, UInt64) = try DigestEntry.read(from: &cursor, links[slot].level)
-      let start: UInt64 = start(in: entry, high: high, from: slot, now: now)
+      let (entry, high): (DigestEntry, UInt64) = try DigestEntry.read(from: &cursor)
+      let start: UInt64 = start(in: entry, from: slot, now: now)
       guard
         let place = broadcasts.onEntry(
           entry, high: high, asking: asking, from: slot, links, now: now, counters: &counters)
       else { continue }
-      if place >= 2 { broadcasts.streams.raiseStart(of: place, to: start) }
-      if place >= 2, links[slot].level >= .release6 {
+      if place >= 2 {
+        broadcasts.streams.raiseStart(of: place, to: start)
         if broadcasts.past.isNewcomer
           || broadcasts.streams[place].floor < broadcasts.streams[place].settled.start
         {
@@ -58,13 +57,9 @@ extension Node {
   }
 
   /// Returns the highest number that a digest's entry proves to be history; 0 for none.
-  private func start(in entry: DigestEntry, high: UInt64, from slot: Int, now: Instant) -> UInt64 {
+  private func start(in entry: DigestEntry, from slot: Int, now: Instant) -> UInt64 {
     let aged: UInt64 = entry.age > 0 && isHistory(age: entry.age, now: now) ? entry.low : 0
-    guard broadcasts.past.firstLinks.contains(slot) else { return aged }
-    guard links[slot].level < .release5 else { return max(aged, entry.start) }
-    // A released member names no start. As for its own newcomers, the first number that it announces counts.
-    let isFirst: Bool = isJustConnected(now: now) && broadcasts.streams.highestKnown(of: entry.origin) == 0
-    return isFirst && links[slot].handshake.isOurs ? high : aged
+    return broadcasts.past.firstLinks.contains(slot) ? max(aged, entry.start) : aged
   }
 
   /// Returns the latest time at which a message can have been sent, also one that never arrived here.

@@ -8,8 +8,6 @@ package enum TreeReason: String, Sendable, BitwiseCopyable {
   case unlinkedMembers
   /// A neighbour is not in the list of members.
   case unlistedNeighbour
-  /// A neighbour runs version 0.7.0 or older.
-  case olderNeighbour
   case rateLimit
   /// A neighbour is in another region.
   case regions

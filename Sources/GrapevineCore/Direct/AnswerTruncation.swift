@@ -1,7 +1,7 @@
 // Answers of which the asker receives only the beginning.
 //
 // An agent truncates the output of its command at a limit. It also falls back to one datagram for an asker
-// that does not accept a long answer: one of 0.1.0 or 0.2.0, or one with a lower limit for messages.
+// whose limit for messages is too low for the long answer.
 
 /// Whether an answer is truncated, and whether it may be truncated further.
 package struct AnswerTruncation: Sendable, Equatable {

@@ -91,8 +91,7 @@ extension DirectMessages {
 
   /// Writes a frame with the due confirmation, and as many due messages from a slot on as fit.
   ///
-  /// Offers share a frame only with each other: a member of an earlier release drops the rest of a frame that
-  /// has one.
+  /// Offers share a frame only with each other.
   private mutating func writeFrame(
     _ place: Int, from first: Int, ownID: UInt64, now: Instant, counters: inout Counters,
     into effects: inout Effects

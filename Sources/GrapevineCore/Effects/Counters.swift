@@ -193,8 +193,8 @@ public struct Counters: Sendable, Equatable {
   /// Tombstones of removed tuples that were discarded, because all members had received them or
   /// `tuples.horizon` had passed.
   public var tombstonesDropped: UInt64 = 0
-  /// Tuples dropped after a long time offline because a neighbour did not store them. Applies only with
-  /// replicas, or with members or stores of release 0.3.0 or earlier.
+  /// Tuples dropped after a long time offline because a neighbour did not store them. Applies only to
+  /// a member whose store has no hashes of removed keys.
   public var tuplesYielded: UInt64 = 0
   /// Tuples sent to neighbours that were missing them, excluding broadcasts and updates between replicas. A
   /// few are normal after membership changes; many mean that a member refuses tuples.
@@ -209,15 +209,6 @@ public struct Counters: Sendable, Equatable {
   public var symbolsReceived: UInt64 = 0
   /// Times the whole map was sent to a neighbour with few or no tuples, such as a new member.
   public var tupleStreams: UInt64 = 0
-  /// Tuple updates that this replica sent to other replicas.
-  public var tupleNewsSent: UInt64 = 0
-  /// Tuple updates that this replica received from other replicas, including duplicates.
-  public var tupleNewsReceived: UInt64 = 0
-  /// Tuples that this replica sent to readers.
-  public var tuplesRead: UInt64 = 0
-  /// Times a link of this replica fell so far behind that updates were skipped and left to a later
-  /// synchronization.
-  public var tupleLinksOverrun: UInt64 = 0
 
   // MARK: Direct messages, requests and replies
 

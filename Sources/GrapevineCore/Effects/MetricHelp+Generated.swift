@@ -75,16 +75,12 @@ extension MetricHelp {
     tuples_refused_full Tuples refused because the map was full. Remove tuples, or raise the limits on all members.
     tuples_expired Tuples removed because their TTL ran out.
     tombstones_dropped Tombstones of removed tuples that were discarded, because all members had received them or tuples.horizon had passed.
-    tuples_yielded Tuples dropped after a long time offline because a neighbour did not store them. Applies only with replicas, or with members or stores of release 0.3.0 or earlier.
+    tuples_yielded Tuples dropped after a long time offline because a neighbour did not store them. Applies only to a member whose store has no hashes of removed keys.
     tuples_repaired Tuples sent to neighbours that were missing them, excluding broadcasts and updates between replicas. A few are normal after membership changes; many mean that a member refuses tuples.
     tuple_syncs Anti-entropy rounds that this member led because its map differed from a neighbour's. A few are normal after membership changes; many mean that a member refuses tuples.
     tuple_syncs_failed Anti-entropy rounds in which the maps differed too much to compute the difference, so the whole map was sent.
     symbols_received Coded symbols received during anti-entropy, from which the difference between two maps is computed.
     tuple_streams Times the whole map was sent to a neighbour with few or no tuples, such as a new member.
-    tuple_news_sent Tuple updates that this replica sent to other replicas.
-    tuple_news_received Tuple updates that this replica received from other replicas, including duplicates.
-    tuples_read Tuples that this replica sent to readers.
-    tuple_links_overrun Times a link of this replica fell so far behind that updates were skipped and left to a later synchronization.
     direct_sent Direct messages, requests and replies sent to individual members, excluding retries.
     direct_resent Direct messages retransmitted because no acknowledgement arrived. A rise indicates packet loss or an unreachable member.
     direct_letters Direct messages relayed by broadcast because the recipient did not acknowledge them directly.
@@ -152,7 +148,7 @@ extension MetricHelp {
     streams_drops_unreachable Datagrams dropped because no connection to their destination could be opened. A rise means that members are gone, or a firewall refuses connections.
     streams_peers_by_stream Members currently reached over TCP because UDP does not get through. Always 0 if UDP is not used.
     streams_changes_to_stream Times a peer was switched from UDP to TCP.
-    streams_changes_to_u_d_p Times a peer was switched back from TCP to UDP.
+    streams_changes_to_udp Times a peer was switched back from TCP to UDP.
     sealing_sealed Outgoing datagrams that were encrypted.
     sealing_seal_failures Outgoing datagrams dropped because they could not be encrypted.
     sealing_opened Incoming datagrams that were decrypted and authenticated.

@@ -96,8 +96,9 @@ package struct OpenMetrics: Sendable {
 
   /// Returns a metric's name: `transport`, `datagramsSent` becomes `transport_datagrams_sent`.
   private static func name(_ path: [String]) -> String {
-    path.joined(separator: "_").reduce(into: "") { name, letter in
-      name += letter.isUppercase ? "_\(letter.lowercased())" : "\(letter)"
-    }
+    let letters: String = path.joined(separator: "_")
+    // An acronym, such as UDP, is one word.
+    return zip(" " + letters, letters).map { !$0.isUppercase && $1.isUppercase ? "_\($1)" : "\($1)" }.joined()
+      .lowercased()
   }
 }

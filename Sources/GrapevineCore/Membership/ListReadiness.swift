@@ -20,8 +20,7 @@ struct ListReadiness {
   ///
   /// - Parameters:
   ///   - theirs: The neighbour's number of members; 0 from a neighbour that is not ready.
-  ///   - isEqual: Whether both lists had the same hash. Only that proves that a missing suspect has been listed or has
-  ///     failed, because 0.8.0 leaves suspects out of its number.
+  ///   - isEqual: Whether both lists had the same hash. Only that proves that a missing suspect has been listed or has failed.
   mutating func didCompare(living: Int, theirs: UInt64, isEqual: Bool) {
     if theirs > 0, living >= theirs, isEqual || missedSuspectAt == nil { isWhole = true }
   }

@@ -145,7 +145,7 @@ extension Membership {
       answer.endpoint = entry.endpoint
       // The neighbour's own earlier announcement, under the same run, is no conflict.
       if entry.run == link.peer { answer.status = .left }
-      answer.namesEndedRun = entry.isGone && entry.run != link.peer && link.level >= .release8
+      answer.namesEndedRun = entry.isGone && entry.run != link.peer
     }
     links.send(on: slot, now: now, counters: &counters, into: &effects) { _, writer in
       answer.write(to: &writer)

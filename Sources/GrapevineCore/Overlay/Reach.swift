@@ -69,9 +69,7 @@ extension Node {
     if links.up.contains(where: { membership.table.place(ofAnyRun: links[$0].peer) == nil }) {
       return .unlistedNeighbour
     }
-    guard links.count > 1 else { return nil }
-    if links.up.contains(where: { links[$0].level < .release8 }) { return .olderNeighbour }
-    return limits.isOn ? .rateLimit : nil
+    return links.count > 1 && limits.isOn ? .rateLimit : nil
   }
 
   /// Greets a member that still uses a link which has timed out here. Its log waits for that link, and so would its other neighbours.

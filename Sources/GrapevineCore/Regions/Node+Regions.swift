@@ -30,7 +30,7 @@ extension Node {
     overlay.wake()
     broadcasts.didSurvey(newBridges: links.surroundings.bridges - bridges, known: known, links)
     lane.broadcasts.didSurvey(
-      newBridges: links.surroundings.bridges - bridges, known: known & lane.links, links)
+      newBridges: links.surroundings.bridges - bridges, known: known, links)
     lane.wake()
   }
 }

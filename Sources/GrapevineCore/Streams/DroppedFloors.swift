@@ -11,7 +11,6 @@
 // is announced too.
 
 extension MessageKind {
-  /// Only for members of `ProtocolLevel.release5`, as is `droppedSeen`.
   static let dropped: UInt8 = 0x2b
   static let droppedSeen: UInt8 = 0x2c
 }

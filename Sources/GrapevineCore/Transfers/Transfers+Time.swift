@@ -125,7 +125,7 @@ extension Transfers {
     let hasLostParent = transfer.parent == nil && transfer.received > 0
     if now >= stallAt || hasLostParent && now >= transfer.askAt {
       seek(transfer, routes, now: now)
-      // A WANT is a question too, but members of 0.3.0 and before answer none about a message that they have dropped.
+      // A WANT is a question too, so its receivers are asked only from the second turn on.
       let asked = transfer.search.turns.count > 1 ? [] : transfer.control.wants
       if transfer.isAwaited {
         ask(routes.up - transfer.gone - transfer.satisfied - asked, about: transfer, routes)

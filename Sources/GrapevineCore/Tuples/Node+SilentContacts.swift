@@ -12,7 +12,7 @@ struct ContactRoll {
   fileprivate var isIncomplete: Bool = false
 
   /// Whether the name of a contact has no address.
-  fileprivate var hasUnknown: Bool { names.contains(where: \.isEmpty) }
+  var hasUnknown: Bool { names.contains(where: \.isEmpty) }
 
   /// Returns those of the missing addresses that are worth waiting for.
   ///
@@ -53,10 +53,13 @@ extension Node {
     contact == source || contact.isLoopback || contact == membership.own.advertised
   }
 
+  /// The seeds that are no members yet, and are worth waiting for.
+  var silentContacts: [Endpoint] { roll.awaited(of: links.contacts.named.filter { !isMember(at: $0) }) }
+
   /// Before a new member becomes ready for lack of a ready neighbour: reports silent contacts, and waits for them.
   mutating func checkContacts(now: Instant, into effects: inout Effects) {
     guard tuples.readiness.isNew, !tuples.hasReadyNeighbour, membership.isEnabled else { return }
-    let silent: [Endpoint] = roll.awaited(of: links.contacts.named.filter { !isMember(at: $0) })
+    let silent: [Endpoint] = silentContacts
     let wasIncomplete: Bool = roll.isIncomplete
     roll.isIncomplete = !silent.isEmpty || roll.hasUnknown
     if roll.isIncomplete, !wasIncomplete {
@@ -106,7 +109,7 @@ extension Notice {
 
 extension Notice.Kind {
   /// This member is not ready, because it has met only other new members, and is waiting for `count` seeds
-  /// that may hold the cluster's tuples.
+  /// that may hold the cluster's tuples. They are its own seeds, or those of another new member.
   ///
   /// Start those seeds with the same cluster name and keys, or remove them from the list of seeds.
   public static let contactsAwaited: Notice.Kind = Notice.Kind("contactsAwaited") { notice in

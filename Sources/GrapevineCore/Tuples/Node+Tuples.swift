@@ -225,15 +225,14 @@ extension Node {
   }
 
   private mutating func advanceDueTuples(now: Instant, into effects: inout Effects) {
-    tuples.hasReleasedMembers = lane.sharing.isShared
     tuples.writers.note(membership.table)
     if tuples.table.count > 0 { tuples.writers.fill(membership.table) }
     if !tuples.writers.isInTouch { tuples.dates.didLoseTouch() }
     // A node outside the cluster still renews its own tuples, and shares them when it rejoins.
     renewTuples(now: now, into: &effects)
     if lifecycle != .connected { tuples.postponeWrites(now: now) }
-    let mayLead: Bool = lifecycle == .connected && links.up.allSatisfy { links[$0].level > .release4 }
-    tuples.releaseSettled(membership.table, mayLead: mayLead, now: now)
+    tuples.releaseSettled(membership.table, mayLead: lifecycle == .connected, now: now)
+    if now >= tuples.readiness.seedWait.announceAt { announceSilentSeed(now: now) }
     if now >= tuples.readiness.decideAt { checkContacts(now: now, into: &effects) }
     tuples.advance(up: links.up, now: now, counters: &counters, into: &effects.changes)
     tuples.tellClocks(membership.table, now: now, into: &effects)

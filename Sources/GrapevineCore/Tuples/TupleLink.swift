@@ -26,8 +26,6 @@ struct TupleLink: BitwiseCopyable {
   var isReady = false
   /// Whether it accepts long values right after their records.
   var takesValues = false
-  /// Whether it keeps removed keys.
-  var provesRemovals: Bool = false
 
   init() {}
 }

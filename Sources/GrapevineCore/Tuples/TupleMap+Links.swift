@@ -5,13 +5,12 @@ extension TupleMap {
   /// bursts.
   private static var gatherTime: Nanoseconds { 20_000_000 }
 
-  /// - Parameter provesRemovals: Whether the other end keeps removed keys.
-  mutating func linkUp(_ slot: Int, peer: UInt64, provesRemovals: Bool = false, now: Instant) {
+  mutating func linkUp(_ slot: Int, peer: UInt64, now: Instant) {
     touch()
     guard isEnabled else { return }
     reset(slot, isUp: true)
     links[slot].isSenior = identity < peer
-    (links[slot].peer, links[slot].provesRemovals) = (peer, provesRemovals)
+    links[slot].peer = peer
     // A node with an empty map has nothing to announce. The other end sends a request, if it has tuples.
     if hasContent { askSummary(slot, at: now) }
     findReadiness(slot, now: now)
@@ -147,7 +146,7 @@ extension TupleMap {
       case SystemMessage.tuple:
         let (record, apart) = try TupleRecord.read(from: &cursor, origin: origin)
         // A renewal keeps the date of its write.
-        let mayBeRenewal = !record.traits.isDisjoint(with: [.timed, .ephemeral]) && !hasReleasedMembers
+        let mayBeRenewal = !record.traits.isDisjoint(with: [.timed, .ephemeral]) && !isReplica
         guard
           isRecent(record.clock, now)
             || mayBeRenewal && age / 1_000_000 < clock.skew &+ Self.settleMilliseconds
@@ -192,7 +191,7 @@ extension TupleMap {
   ) -> Bool {
     if let tombstone = proof(against: record, now: now) {
       // A member that is not ready fetches the removed keys, and drops the tuple by itself.
-      guard links[slot].isReady || !links[slot].provesRemovals || !isRepair else { return false }
+      guard links[slot].isReady || isReplica || !isRepair else { return false }
       return take(tombstone, isProof: true, now: now, counters: &counters, into: &changes) == .taken
     }
     guard let apart else {
@@ -266,7 +265,7 @@ extension TupleMap {
       writer.remaining >= RemovalSummary.lengthLimit + TupleSummary.lengthLimit
     else { return }
     let asks = links[slot].asks
-    if links[slot].provesRemovals { removalSummary.write(to: &writer) }
+    if !isReplica { removalSummary.write(to: &writer) }
     summary(to: slot, asks: asks, now: now).write(to: &writer)
     links[slot].summaryAt = .never
     links[slot].asks = false
@@ -279,7 +278,7 @@ extension TupleMap {
     _ theirs: TupleSummary, from slot: Int, now: Instant, counters: inout Counters,
     into changes: inout ChangeBuffer
   ) {
-    let mayYield = takeRemovalSummary(from: slot, now: now).yields || !links[slot].provesRemovals
+    let mayYield = takeRemovalSummary(from: slot, now: now).yields || isReplica
     readClock(of: theirs, from: slot, now: now)
     links[slot].takesValues = theirs.flags & TupleSummary.takesValues != 0
     readReadiness(of: theirs, from: slot, now: now)
@@ -312,7 +311,7 @@ extension TupleMap {
       // Tombstones that they have dropped by that date must not be sent to them again.
       if table.tombstoneCount > 0, dropNext == nil { dropNext = 0 }
     }
-    let isBehind = mustYield(to: theirs, on: slot, now: now)
+    let isBehind = mustYield(to: theirs, now: now)
     if isAnswer && !(mayYield && dates.isAhead(of: theirs)) || isBehind {
       lead(theirs, slot, isYielding: isBehind, now: now, counters: &counters)
     } else if theirs.count > 4 * UInt64(table.count) + 64, !streams.isReceiving(now: now) {

@@ -55,7 +55,7 @@ extension TupleMap {
       min(syncAt, comparison.deadline),
       min(valuesDeadline, min(release.checkAt, min(readiness.decideAt, handover.end))))
     deadline = min(deadline, writers.deadline(rules.ephemeralGrace.asNanoseconds))
-    deadline = min(deadline, sketch.deadline)
+    deadline = min(deadline, sketch.deadline, readiness.seedWait.announceAt)
     if let due = timers.due { deadline = min(deadline, clock.instant(of: due)) }
     deadline = min(deadline, renewals.deadline, removals.deadline)
     deadline = min(deadline, watch.deadline(clock))

@@ -61,11 +61,11 @@ extension TupleMap {
 
   /// Returns the record that renews a tuple with the same value.
   ///
-  /// Its version is the next after the present one, so it beats no later write. Released members ignore broadcasts of old
+  /// Its version is the next after the present one, so it beats no later write. Replicas ignore updates with old
   /// versions, and need a new one.
   mutating func composeRenewal(_ place: Int, now: Instant) -> TupleRecord {
     var record = table.record(place)
-    record.clock = hasReleasedMembers ? next(after: place, now) : TupleClock(bits: record.clock.bits &+ 1)
+    record.clock = isReplica ? next(after: place, now) : TupleClock(bits: record.clock.bits &+ 1)
     if record.traits.contains(.renewed) {
       record.expiresAt = max(record.clock.milliseconds, clock.milliseconds(now)) + renewals[lifetime: place]
     }
@@ -78,7 +78,7 @@ extension TupleMap {
       clock.observe(replacedClock(place, now: now))
       // The rest of its millisecond is for renewals that this node has not heard of.
       if table[place].writer != identity, !table.traits(place).isDisjoint(with: [.timed, .ephemeral]),
-        !hasReleasedMembers
+        !isReplica
       {
         clock.observe(TupleClock(bits: table[place].clock | 0xffff))
       }

@@ -27,8 +27,8 @@ struct TupleMap: ~Copyable {
   var renewals: TupleRenewals
   var removals: Removals
   var notices: TupleNotices = TupleNotices()
-  /// Whether the cluster has members of the releases up to 0.3.0; replicas count as such.
-  var hasReleasedMembers: Bool = true
+  /// Whether the map belongs to a `TupleReplica`. Replicas have no member list, and keep no removed keys.
+  let isReplica: Bool
   /// The members, as far as ephemeral tuples and splits need them.
   var writers: TupleWriters
   var dates: SharedDates
@@ -84,6 +84,7 @@ struct TupleMap: ~Copyable {
     var rules = wanted ?? TupleRules()
     if !isEnabled { (rules.capacity, rules.bytes, rules.valueLimit, rules.symbolLimit) = (0, 0, 0, 64) }
     self.rules = rules
+    isReplica = news > 0
     self.identity = identity.value
     self.ablations = ablations
     self.recordLimit = recordLimit
@@ -96,7 +97,7 @@ struct TupleMap: ~Copyable {
     timers = TupleTimers(capacity: rules.capacity)
     renewals = TupleRenewals(capacity: rules.capacity)
     let used = isEnabled ? slots : 0
-    removals = Removals(capacity: rules.capacity, links: news == 0 ? used : 0, isPaged: isPaged)
+    removals = Removals(capacity: rules.capacity, links: isReplica ? 0 : used, isPaged: isPaged)
     let members = isEnabled ? members : 0
     writers = TupleWriters(capacity: members, seed: generator.next())
     neighbourClocks = NeighbourClocks(links: used)

@@ -15,6 +15,7 @@ struct TupleReadiness {
   fileprivate var bootstrapAt: Instant = Instant()
   /// When the node is ready, if no neighbour turns out to have more; `never` while it has no neighbour.
   var decideAt = Instant.never
+  var seedWait: SeedWait = SeedWait()
   /// The highest number of tuples that a neighbour has announced.
   var expected: UInt64 = 0
   /// The number of tuples still missing when the last neighbour with them left, and whether that was reported.
@@ -30,6 +31,9 @@ struct TupleReadiness {
   /// The timeout for finding a ready neighbour, after which the node needs none. Chosen here: several
   /// comparisons.
   static var patience: Nanoseconds { 5_000_000_000 }
+
+  /// Whether the node is waiting for former members before it bootstraps a cluster.
+  var isBootstrapping: Bool { decideAt == bootstrapAt }
 
   /// Marks the node as ready.
   mutating func reach() { (isReached, decideAt) = (true, .never) }
@@ -55,9 +59,10 @@ extension TupleMap {
   /// Requests a new neighbour's summary, even when there is nothing to compare here.
   mutating func findReadiness(_ slot: Int, now: Instant) {
     // Replicas have no cluster to join.
-    guard !readiness.isReached, !news.isKept else { return }
+    guard !readiness.isReached, !isReplica else { return }
     // Members that join a bootstrapping node do not prolong its wait, unless their summaries announce tuples.
-    if readiness.decideAt != readiness.bootstrapAt { readiness.decideAt = now + TupleReadiness.patience }
+    if !readiness.isBootstrapping { readiness.decideAt = now + TupleReadiness.patience }
+    readiness.seedWait.begin(now: now)
     askSummary(slot, at: now)
   }
 
@@ -70,12 +75,11 @@ extension TupleMap {
     }
   }
 
-  /// Updates a neighbour's readiness. Those of earlier versions do not report it, and count as ready.
+  /// Updates a neighbour's readiness.
   mutating func readReadiness(of theirs: TupleSummary, from slot: Int, now: Instant) {
-    let saysNothing = theirs.flags & TupleSummary.takesValues == 0
     links[slot].count = theirs.count
-    links[slot].isReady = saysNothing || theirs.flags & TupleSummary.isReady != 0
-    guard !readiness.isReached, !news.isKept else { return }
+    links[slot].isReady = theirs.flags & TupleSummary.isReady != 0
+    guard !readiness.isReached, !isReplica else { return }
     readiness.expected = max(readiness.expected, theirs.count)
     if links[slot].isReady || theirs.flags & TupleSummary.isSyncing != 0 {
       readiness.decideAt = now + TupleReadiness.patience
@@ -113,10 +117,12 @@ extension TupleMap {
     // A few may have expired, or may have been tombstones that were dropped.
     readiness.missing = counters.tuplesRefusedFull == 0 && missing > table.count / 100 ? missing : 0
     // A node with a store of its own has a complete map, although an older one.
-    guard readiness.missing > 0, readiness.isNew, now < readiness.aloneAt else {
+    guard readiness.missing > 0 || now < readiness.seedWait.until, readiness.isNew, now < readiness.aloneAt
+    else {
       return becomeReady(now: now)
     }
     readiness.decideAt = now + TupleReadiness.patience / 5
+    guard readiness.missing > 0 else { return }
     // Other new nodes keep waiting for as long as they hear that this node is incomplete.
     for slot in 0..<links.count where links[slot].peer != 0 { askSummary(slot, at: now) }
   }

@@ -31,8 +31,8 @@ public struct TupleRules: Sendable, Equatable {
 
   /// The maximum time for which the node retains a tombstone for a member that is offline.
   ///
-  /// After that, the node retains only the hash of the key and the time of the removal. A member that runs
-  /// 0.3.0 or earlier, and was offline for about this long, replaces its map with the cluster's map.
+  /// After that, the node retains only the hash of the key and the time of the removal. A member whose store
+  /// has no such hashes, and that was offline for about this long, replaces its map with the cluster's map.
   ///
   /// Default: 24 hours, longer than it takes to repair a machine, and shorter than `MembershipRules.memory`.
   public var horizon = Duration.seconds(86_400)

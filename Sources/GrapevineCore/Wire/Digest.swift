@@ -8,9 +8,8 @@
 // would carry `hops`: with it the entry is Plumtree's IHAVE. Each range is a number of missing messages and
 // then a number of messages held (DIGEST) or requested (REQUEST). Only reliable streams appear.
 //
-// From `ProtocolLevel.release5` on, `hops` has three flags: 0x80, the number below the available ones was skipped; 0x40, its age
-// follows; 0x20, a start follows. 0x40 in `ranges` says that no neighbour supplies the next message.
-// From `ProtocolLevel.release6` on, 0x10 says that the two numbers of a `HistoryCut` follow; from earlier members it is ignored.
+// `hops` has four flags: 0x80, the number below the available ones was skipped; 0x40, its age follows; 0x20, a start follows;
+// 0x10, the two numbers of a `HistoryCut` follow. 0x40 in `ranges` says that no neighbour supplies the next message.
 
 /// The fixed part of a stream's entry in a digest.
 struct DigestEntry: Equatable {
@@ -56,17 +55,14 @@ struct DigestEntry: Equatable {
 
   /// Reads an entry with its ranges, and returns the highest number that it shows too.
   @_lifetime(cursor: copy cursor)
-  static func read(from cursor: inout Cursor, _ level: ProtocolLevel) throws(DecodeError) -> (
-    entry: DigestEntry, high: UInt64
-  ) {
-    let entry: DigestEntry = try DigestEntry(from: &cursor, level)
+  static func read(from cursor: inout Cursor) throws(DecodeError) -> (entry: DigestEntry, high: UInt64) {
+    let entry: DigestEntry = try DigestEntry(from: &cursor)
     var high: UInt64 = entry.floor
     for _ in 0..<entry.ranges { high = try SequenceRange(after: &high, from: &cursor).last }
     return (entry, high)
   }
 
-  /// - Parameter level: That of the sender.
-  init(from cursor: inout Cursor, _ level: ProtocolLevel) throws(DecodeError) {
+  init(from cursor: inout Cursor) throws(DecodeError) {
     origin = try cursor.read(UInt64.self)
     floor = try cursor.readVariable(in: 0...UInt64.max / 2)
     available = try cursor.readVariable(in: 0...floor)
@@ -74,7 +70,7 @@ struct DigestEntry: Equatable {
     (hops, isSkipped) = (flags & GossipHeader.hopsLimit, flags & 0x80 != 0)
     if flags & 0x40 != 0 { age = UInt32(try cursor.readVariable(in: 1...UInt64(UInt32.max))) }
     if flags & 0x20 != 0 { start = try cursor.readVariable(in: 1...UInt64.max / 2) }
-    if flags & 0x10 != 0, level >= .release6 {
+    if flags & 0x10 != 0 {
       history = HistoryCut(ofLog: try cursor.readVariable(), ofBudget: try cursor.readVariable())
     }
     let last: UInt64 = try cursor.readVariable(in: 0...0x7f)

@@ -25,6 +25,8 @@ enum Frame {
   static let longestOnHost = HostFacts.longestDatagram - 500
   /// The version of the protocol that a handshake announces.
   static let version: UInt8 = 1
+  /// The level of that version. A peer with a lower level is refused; a peer with a higher level must use this one.
+  static let level: UInt8 = 4
 
   /// Starts a frame; `finish` will fill in its checksum.
   static func begin(_ form: UInt8, in writer: inout Writer) {
@@ -56,18 +58,13 @@ enum Frame {
   }
 }
 
-/// The features that a member understands besides version 1. They follow all fields of version 1 in its
-/// handshake.
+/// The optional features of a member, which it states in its handshake. Each is defined with its feature: 8 is `coordinates`,
+/// 16 `compression`, and 32 `slices`.
 struct Extensions: OptionSet, BitwiseCopyable {
   let rawValue: UInt8
 
-  /// `MessageKind.age`.
-  static let ages = Extensions(rawValue: 1)
-  /// `MessageKind.urgent`.
-  static let urgency = Extensions(rawValue: 2)
-  /// Acknowledgements may be delayed by up to half a second while messages keep arriving.
-  static let lateAcknowledgements = Extensions(rawValue: 4)
-  // 8: `coordinates`, 16: `compression`, 32: `slices`, 64: `lanes`, 128: `sharesLane`; each is defined with its feature.
+  /// The features that every member has. 0.9.0 uses them only with a member that states them.
+  static let required: Extensions = Extensions(rawValue: 1 | 2 | 4 | 64)
 }
 
 /// The kinds of messages, by their first byte.
@@ -84,7 +81,7 @@ enum MessageKind {
   /// The reply to datagrams that cannot be read; see `Stranger`.
   static let stranger: UInt8 = 0x07
 
-  /// The rest of the frame means nothing. Only for members of `ProtocolLevel.release5`.
+  /// The rest of the frame means nothing.
   static let padding: UInt8 = 0x00
   static let acknowledge: UInt8 = 0x10
   static let digest: UInt8 = 0x11
@@ -96,12 +93,10 @@ enum MessageKind {
   /// Requests an immediate acknowledgement.
   static let probe: UInt8 = 0x17
 
-  /// The age of the messages of the next run. Only for members with `Extensions.ages` in their handshake.
+  /// The age of the messages of the next run.
   static let age: UInt8 = 0x1a
-  /// The same, which members of 0.5.0 and before send for messages from before a meeting.
-  static let earlyAge: UInt8 = 0x2f
 
-  /// The message of the next run is urgent. Only for members with `Extensions.urgency` in their handshake.
+  /// The message of the next run is urgent.
   static let urgent: UInt8 = 0x1b
   // 0x1c: `coordinates`, 0x1d: `compressed`, 0x1e: `slice`, 0x1f: `slicesWanted`; each is defined with its feature.
 

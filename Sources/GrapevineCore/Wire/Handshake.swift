@@ -2,8 +2,8 @@
 //
 //   HELLO      version(1)  nonce(8)  sender(8)
 //   CHALLENGE  nonce(8)  sender(8)  cookie(8)  [affiliation]
-//   CONNECT    version(1)  nonce(8)  cookie(8)  sender(8)  need(1)  window(v)  [extensions(1)]  [longest(v)]  [level(1)]
-//   ACCEPT     nonce(8)  sender(8)  window(v)  records  [extensions(1)]  [longest(v)]  [level(1)]
+//   CONNECT    version(1)  nonce(8)  cookie(8)  sender(8)  need(1)  window(v)  extensions(1)  [longest(v)]  level(1)
+//   ACCEPT     nonce(8)  sender(8)  window(v)  records  extensions(1)  [longest(v)]  level(1)
 //   REFUSE     nonce(8)  sender(8)  reason(v)  records
 //
 // A HELLO leaves no state behind and its reply is at most three times as long, so a forged source gains little.
@@ -98,17 +98,13 @@ struct Connect: Equatable {
   var need: LinkNeed
   /// Datagrams that the sender's receive buffer holds.
   var window: UInt64
-  /// The features that the sender understands besides version 1.
-  var extensions: Extensions = []
-  /// The longest payload that the sender accepts in slices.
-  var slicedLimit: UInt32 = 0
-  var level: ProtocolLevel = .release4
+  var features: PeerFeatures
 
   init(
     nonce: UInt64, cookie: UInt64, sender: UInt64, need: LinkNeed, window: UInt64,
-    extensions: Extensions = [], slicedLimit: UInt32 = 0, level: ProtocolLevel = .release4
+    features: PeerFeatures = PeerFeatures()
   ) {
-    (self.extensions, self.slicedLimit, self.level) = (extensions, slicedLimit, level)
+    self.features = features
     version = Frame.version
     self.nonce = nonce
     self.cookie = cookie
@@ -125,9 +121,7 @@ struct Connect: Equatable {
     guard let need = LinkNeed(rawValue: try cursor.read(UInt8.self)) else { throw .outOfRange }
     self.need = need
     window = try cursor.readVariable()
-    extensions = try Extensions(atEndOf: &cursor)
-    slicedLimit = try extensions.readSlicedLimit(from: &cursor)
-    level = try ProtocolLevel(atEndOf: &cursor)
+    features = try PeerFeatures(from: &cursor)
     guard sender != 0 else { throw .outOfRange }
   }
 
@@ -139,7 +133,7 @@ struct Connect: Equatable {
     writer.write(sender)
     writer.write(need.rawValue)
     writer.writeVariable(window)
-    extensions.write(slicedLimit: slicedLimit, level: level, to: &writer)
+    features.write(to: &writer)
   }
 }
 
@@ -184,9 +178,27 @@ struct Answer: Equatable {
   }
 }
 
-extension Extensions {
-  /// Reads the extensions at the end of a handshake message; members without any write nothing there.
-  init(atEndOf cursor: inout Cursor) throws(DecodeError) {
-    self.init(rawValue: cursor.remaining > 0 ? try cursor.read(UInt8.self) : 0)
+/// The end of CONNECT and ACCEPT, which says what the sender understands.
+struct PeerFeatures: Equatable {
+  var extensions: Extensions = .required
+  /// The longest payload that the sender accepts in slices; 0 when it accepts none.
+  var slicedLimit: UInt32 = 0
+  var level: UInt8 = Frame.level
+}
+
+extension PeerFeatures {
+  /// Reads missing fields as 0, so that an outdated peer is reported and not dropped as invalid.
+  init(from cursor: inout Cursor) throws(DecodeError) {
+    extensions = Extensions(rawValue: cursor.remaining > 0 ? try cursor.read(UInt8.self) : 0)
+    slicedLimit = extensions.contains(.slices) ? UInt32(clamping: try cursor.readVariable()) : 0
+    level = cursor.remaining > 0 ? try cursor.read(UInt8.self) : 0
+  }
+
+  var isOutdated: Bool { level < Frame.level }
+
+  func write(to writer: inout Writer) {
+    writer.write(extensions.rawValue)
+    if extensions.contains(.slices) { writer.writeVariable(UInt64(slicedLimit)) }
+    writer.write(level)
   }
 }

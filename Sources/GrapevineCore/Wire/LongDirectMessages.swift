@@ -14,7 +14,7 @@ extension MessageKind {
 }
 
 extension SystemMessage {
-  /// A question whose payload is an offer. Members of earlier releases forward it and ignore it.
+  /// A question whose payload is an offer.
   static let longQuestion: UInt8 = 0x34
 }
 

@@ -142,7 +142,7 @@ struct Claimed: Equatable {
   var incarnation: UInt32 = 0
   var run: UInt64 = 0
   var endpoint = Endpoint.zero
-  /// Whether the run follows although it has ended. Only for members of `ProtocolLevel.release8`.
+  /// Whether the run follows although it has ended.
   var namesEndedRun: Bool = false
 
   init(id: UInt64, observed: Endpoint) {

@@ -6,7 +6,6 @@
 // are confirmed. It names earlier messages too, so a receiver can tell a lost push from a message that is still in the tree.
 
 extension MessageKind {
-  /// Only for members of `ProtocolLevel.release8`.
   static let oneHop: UInt8 = 0x27
 }
 

@@ -14,7 +14,7 @@
 //   n            the message with a number n - 1 below this one's, and its own dependencies
 //
 // Causal ones name the other messages that must be delivered before. v is a variable-length integer. In a barrier, b means that
-// each dependency stands for all messages of its origin up to that number; members up to 0.7.0 ignore the bit.
+// each dependency stands for all messages of its origin up to that number.
 //
 // A body that begins with an empty tag announces a large message, see TransferMessages.swift. That message
 // has this one's position in the order.

@@ -17,20 +17,6 @@ extension MessageKind {
 extension Extensions {
   /// `MessageKind.slice`. The longest payload that the member logs follows the extensions.
   static let slices = Extensions(rawValue: 32)
-
-  /// Reads the longest payload that follows these extensions; returns 0 for a member that accepts no slices.
-  @_lifetime(cursor: copy cursor)
-  func readSlicedLimit(from cursor: inout Cursor) throws(DecodeError) -> UInt32 {
-    contains(.slices) ? UInt32(clamping: try cursor.readVariable()) : 0
-  }
-
-  /// Writes the extensions at the end of a handshake message, and what follows them.
-  func write(slicedLimit: UInt32, level: ProtocolLevel, to writer: inout Writer) {
-    guard !isEmpty else { return }
-    writer.write(rawValue)
-    if contains(.slices) { writer.writeVariable(UInt64(slicedLimit)) }
-    level.write(to: &writer)
-  }
 }
 
 /// Some bytes of a long message.

@@ -39,7 +39,6 @@ extension MessageKind {
 
 /// The kinds of broadcasts that begin with an empty tag.
 enum SystemMessage {
-  /// A tuple. Members of the releases up to 0.4.0 also send kind 2, which is only passed on.
   static let tuple: UInt8 = 1
   /// The bytes of the empty tag and the kind.
   static let header = 2

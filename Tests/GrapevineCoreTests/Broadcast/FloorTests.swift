@@ -142,23 +142,6 @@ struct FloorTests {
     #expect(world.run(5_000) { members[0].deliveries.count == 6 })
     #expect(world.fill(members[0], length: 20, limit: 500) == 500)
   }
-
-  @Test func `a released neighbour gets no flags, and a newcomer that joins through it has no gap`() throws {
-    var released = World.small
-    released.ablations = .levels
-    let members = try world.cluster(2, configuration: released)
-    try world.broadcast("evicted", from: members[1])
-    world.overrun(from: members[0])
-    world.run(1_000)
-    let mark = world.sent.count
-    let newcomer = try world.admit(3, World.small)
-    world.run(20_000)
-    let entries = world.sent[mark...].flatMap { messages(in: $0.bytes, sender: 0) ?? [] }.flatMap { message in
-      if case .digest(_, let states) = message { states.map(\.entry) } else { [DigestEntry]() }
-    }
-    #expect(!entries.isEmpty && entries.allSatisfy { !$0.isSkipped && $0.age == 0 && $0.start == 0 })
-    #expect(newcomer.gaps.isEmpty && !newcomer.deliveries.isEmpty)
-  }
 }
 
 @Suite("Senders that neighbours have forgotten")

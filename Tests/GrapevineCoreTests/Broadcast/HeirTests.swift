@@ -78,15 +78,4 @@ struct HeirTests {
     finishLeaving(members[1])
     #expect(members[1].notices.last { $0.kind == .messagesNotHandedOver }?.count == 1)
   }
-
-  @Test func `a released neighbour that is listed counts as an heir`() throws {
-    var released = World.tuples
-    released.ablations = .levels
-    let first = try world.cluster(1, configuration: released)[0]
-    let member = try world.admit(2, World.tuples)
-    try world.broadcast("last", from: member)
-    world.leave(member)
-    #expect(world.run(500) { member.node.lifecycle == .disconnected })
-    #expect(first.texts == ["last"] && member.notices.isEmpty)
-  }
 }

@@ -13,13 +13,6 @@ extension World {
     return count
   }
 
-  /// The configuration of a member that acts as one of 0.3.0.
-  static var withoutLane: Configuration {
-    var configuration = small
-    configuration.ablations = .lanes
-    return configuration
-  }
-
   func ask(from member: Member, seconds: Int = 1, isInquiry: Bool = false) throws {
     _ = try Array("who?".utf8).withUnsafeBytes {
       isInquiry
@@ -100,7 +93,7 @@ struct LaneTests {
     world.run(10_000)
     try world.publish("k", [1], by: members[0])
     world.run(1_000)
-    #expect(members[1].node.tupleCount == 1 && members.allSatisfy { !$0.node.lane.sharing.isShared })
+    #expect(members[1].node.tupleCount == 1)
   }
 
   @Test func `beside a node without members and tuples, a renewal undoes no later write`() throws {
@@ -115,33 +108,14 @@ struct LaneTests {
     world.run(20_000)
     for member in members { #expect(member.node.tuples().map(\.value) == [[2]]) }
   }
-
-  @Test func `while a member has no system lane, all use that of the application, and newcomers at once`()
-    throws
-  {
-    let members = try world.cluster(2, configuration: World.tuples)
-    let plain = try world.admit(3, World.withoutLane)
-    let newcomer = try world.add(4, configuration: World.tuples)
-    world.join(newcomer, [World.endpoint(1)])
-    #expect(world.run(100) { newcomer.node.lifecycle == .connected } && newcomer.node.lane.sharing.isShared)
-    world.run(120_000)
-    try world.publish("k", [1], by: members[1])
-    world.run(100)
-    #expect(plain.node.holds(1, of: members[1].id) && newcomer.node.tupleCount == 1)
-    world.leave(plain)
-    world.run(31_000)
-    #expect((members + [newcomer]).allSatisfy { !$0.node.lane.sharing.isShared && !$0.node.lane.isAwake })
-  }
 }
 
 @Suite("Questions end when the time of their asker ends")
 struct EndedQuestionTests {
   private let world = World()
 
-  @Test(arguments: [false, true])
-  func `a newcomer gets only those that are still open`(isShared: Bool) throws {
+  @Test func `a newcomer gets only those that are still open`() throws {
     let members = try world.cluster(2, configuration: World.tuples)
-    if isShared { _ = try world.admit(9, World.withoutLane) }
     for seconds in [1, 1, 60] { try world.ask(from: members[0], seconds: seconds) }
     world.run(50_000)
     let newcomer = try world.admit(3, World.tuples)

@@ -176,7 +176,7 @@ struct LongMessageTests {
     let world = World()
     var narrow = World.roomy
     narrow.logBytes = 16 << 10
-    #expect(!narrow.extensions.contains(.slices))
+    #expect(!narrow.features.extensions.contains(.slices))
     let members = try [World.roomy, narrow, World.roomy].enumerated().map {
       try world.add($0 + 1, configuration: $1)
     }

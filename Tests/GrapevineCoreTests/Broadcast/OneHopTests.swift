@@ -151,19 +151,17 @@ struct OneHopTests {
     #expect(try world.talk(50, among: members) <= 40)
   }
 
-  @Test(arguments: [3, 4, 6])
-  func `a member that is released, unlisted or beyond the view brings the tree back`(count: Int)
+  @Test(arguments: [4, 6])
+  func `a member that is unlisted or beyond the view brings the tree back`(count: Int)
     throws
   {
     let members = try cluster(count)
-    var configuration = count == 4 ? World.small : World.listed
-    if count == 3 { configuration.ablations = .levels }
+    let configuration = count == 4 ? World.small : World.listed
     let newcomer = try world.add(9, configuration: configuration)
     world.join(newcomer, [members[0].endpoint])
     world.run(2_000)
     try world.talk(20, among: members + [newcomer])
     #expect(!members.contains(where: takesOneHop))
-    if count == 3 { #expect(newcomer.counters.droppedInvalid == 0) }
     world.leave(newcomer)
     try world.talk(100, among: members)
     #expect(try world.talk(20, among: members) == 10)

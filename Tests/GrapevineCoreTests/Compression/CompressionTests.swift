@@ -93,7 +93,7 @@ struct CompressionTests {
       _ = try world.cluster(2, configuration: configuration)
       return world.sent.compactMap { packet in
         guard case .connect(let connect) = messages(in: packet.bytes, sender: 1)?.first else { return nil }
-        return connect.extensions.rawValue
+        return connect.features.extensions.rawValue
       }
     }
     let (without, with) = (try told(World.small), try told(World.small.compressing()))

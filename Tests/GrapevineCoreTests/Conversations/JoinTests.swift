@@ -214,6 +214,31 @@ struct JoinTests {
     #expect(asker.events.contains(.versionMismatch(World.endpoint(4))))
   }
 
+  @Test(arguments: [0, 3, 4, 9] as [UInt8])
+  func `a peer below the current level is refused and named, whichever end connects`(level: UInt8) throws {
+    let (world, peer, features) = (World(), World.endpoint(2), PeerFeatures(level: level))
+    let member = try world.cluster(1)[0]
+    let cookie = try Intruder.cookie(for: peer, id: 6, nonce: 5, of: member, in: world)
+    let connect = Connect(nonce: 5, cookie: cookie, sender: 6, need: .high, window: 64, features: features)
+    let refusal = Answer(nonce: 5, sender: 1, detail: UInt64(RefusalReason.version.rawValue))
+    let reply = Intruder.ask(.connect(connect), member, from: peer, in: world)
+    #expect(reply.contains(.refuse(refusal, [])) == (level < 4))
+    let asker = try world.add(3)
+    world.join(asker, [peer])
+    world.run(1)
+    let slot = try #require(Array(asker.node.links.pending).first)
+    let nonce = asker.node.links[slot].handshake.nonce
+    let challenge = WireMessage.challenge(Challenge(nonce: nonce, sender: 6, cookie: 1))
+    let accept = bytes(of: [.accept(Answer(nonce: nonce, sender: 6, detail: 64), [])]).dropLast() + [level]
+    for body in [bytes(of: [challenge]), Array(accept)] {
+      world.inject(openFrame(body), into: asker, from: peer)
+    }
+    for end in [member, asker] {
+      #expect(end.node.neighbourCount == (level < 4 ? 0 : 1))
+      #expect(end.notices.contains { $0.kind == .otherVersion && $0.endpoint == peer } == (level < 4))
+    }
+  }
+
   @Test("a contact that speaks another version is told to people once, and asked ever more seldom")
   func patientWithVersions() throws {
     let world = World()

@@ -79,19 +79,6 @@ struct UrgentTests {
     #expect(members[2].gaps.isEmpty && Set(members[2].texts).count == 2_001)
   }
 
-  @Test func `members that do not know urgency take it like any other`() throws {
-    let world = World()
-    let members = try chain(3, Self.limited(50_000), in: world)
-    // The second one hears nothing of it.
-    members[0].node.links[0].extensions.remove(.urgency)
-    for number in 0..<500 {
-      try world.broadcast("\(number) " + String(repeating: ".", count: 100), from: members[0])
-    }
-    try broadcast(urgent: "stop", from: members[0], in: world)
-    #expect(world.run(60_000) { members[2].deliveries.count == 501 })
-    #expect(Set(members[2].texts).count == 501 && members[2].gaps.isEmpty)
-  }
-
   @Test func `the longest one fits, and of too many the rest travel like others`() throws {
     let world = World()
     let members = try chain(2, Self.limited(nil), in: world)

@@ -31,7 +31,7 @@ struct HostileTupleTests {
   @Test(arguments: 0x5b...0x5d as ClosedRange<UInt8>)
   func `random messages about removed keys are dropped or bounded, and remove no tuple`(kind: UInt8) throws {
     let siege = try TupleSiege(tuples: 20)
-    var intruder = try Intruder(67, id: 67, linksWith: siege.victim, extensions: .lanes, in: siege.world)
+    var intruder = try Intruder(67, id: 67, linksWith: siege.victim, in: siege.world)
     var generator = Generator(seed: UInt64(kind))
     // The victim asks it for its removed keys.
     intruder.send(

@@ -84,18 +84,6 @@ struct GapPollTests {
     #expect(members[2].deliveries.count { $0.sequence > missed } == 300)
   }
 
-  @Test func `a released member gets the messages after the last gap, and waits for no others`() throws {
-    var released = World.roomy
-    released.ablations = .levels
-    let members = try chain([World.roomy, World.roomy.keeping(8 << 20), released])
-    let away = try world.end(members[2])
-    let received = try leaveLongGaps(in: members)
-    let back = try world.resume(away, at: members[1])
-    world.run(8_000)
-    #expect(back.deliveries.count { $0.sequence > 4_560 } == 20 && back.payloads.isSubset(of: received))
-    #expect(back.settled(of: members[0]) == 4_580)
-  }
-
   @Test(arguments: [nil, 64 << 20])
   func `a newcomer fetches the history before its neighbour's gaps`(budget: Int?) throws {
     let members = try chain([World.roomy, World.roomy.keeping(8 << 20)])
@@ -132,8 +120,11 @@ struct GapPollTests {
     world.isLost = { $0.carriesGossip }
     try world.send(3, of: [30], from: members[0])
     members[0].node.dropOwnMessages()
-    world.isLost = { _ in false }
-    for slot in members[0].node.links.up { members[0].node.links[slot].handshake.level = .release5 }
+    world.isLost = { packet in
+      (messages(in: packet.bytes, sender: 1) ?? []).contains {
+        if case .question = $0 { true } else { false }
+      }
+    }
     world.run(30_000)
     #expect(members[1].gaps.isEmpty)
     #expect(world.run(20_000) { members[1].counters.messagesLost == 3 })
@@ -271,7 +262,6 @@ struct GapPollTests {
   func `a member expects a message that may lie behind a neighbour's earlier hole`(floor: UInt64) throws {
     var stage = try Stage()
     try stage.add(2)
-    for slot in stage.member.node.links.up { stage.member.node.links[slot].handshake.level = .release6 }
     stage.send(0, .digest(asking: false, [.init(9, floor: 4, available: 4)]))
     let behind = SequenceRange(first: 6, last: 7)
     stage.send(1, .digest(asking: false, [.init(9, floor: floor, available: floor, ranges: [behind])]))
@@ -299,7 +289,6 @@ struct GapPollTests {
   @Test func `a member that has stalled expects the messages of a new neighbour`() throws {
     var stage = try Stage()
     func answers(lacked: UInt64) -> Bool {
-      for slot in stage.member.node.links.up { stage.member.node.links[slot].handshake.level = .release6 }
       let mark = stage.mark
       stage.send(1, .question(origin: 9, floor: 0, [SequenceRange(first: 1, last: 4)]))
       return stage.heard(1, since: mark).contains(.answer(PollAnswer(origin: 9, lacked: lacked)))
@@ -318,7 +307,6 @@ struct GapPollTests {
   @Test func `a member that is slowly fetching the messages behind a hole expects the rest`() throws {
     var stage = try Stage()
     try stage.add(2)
-    for slot in stage.member.node.links.up { stage.member.node.links[slot].handshake.level = .release6 }
     stage.send(0, .digest(asking: false, [.init(9, floor: 20, available: 19)]))
     for sequence: UInt64 in 2...13 {
       stage.pass(1_000)

@@ -179,13 +179,10 @@ struct HistoryTests {
     #expect(newcomer.payloads == short && newcomer.counters.bytesReceived < 1 << 20)
   }
 
-  @Test(arguments: [false, true])
-  func `a newcomer without a budget fetches as much as a log holds`(isReleased: Bool) throws {
+  @Test func `a newcomer without a budget fetches as much as a log holds`() throws {
     let members = try world.cluster(2, configuration: World.small.keeping(8 << 20))
     try world.send(1_000, of: [1_000], from: members[0])
-    var configuration = World.small
-    if isReleased { configuration.ablations = .levels }
-    let newcomer = try admit(configuration)
+    let newcomer = try admit(World.small)
     world.run(20_000)
     #expect(newcomer.deliveries.count == 65 && newcomer.gaps.isEmpty)
   }
@@ -355,7 +352,7 @@ struct HistoryTests {
     #expect(
       try read(Array(bytes { request.write(to: &$0) }.dropFirst())) { try HistoryRequest(from: &$0) }
         == request)
-    #expect(try read(bytes { entry.write(to: &$0) }) { try DigestEntry(from: &$0, .release6) } == entry)
+    #expect(try read(bytes { entry.write(to: &$0) }) { try DigestEntry(from: &$0) } == entry)
   }
 
   /// Returns a sender of 30 messages, its copy of the history after the first 10, and a newcomer that has no link.

@@ -115,6 +115,22 @@ struct StartTests {
     #expect(again.node.tupleCount == 1)
   }
 
+  @Test func `new members wait for the seed of their seed, which has the tuples`() throws {
+    let first = try start(1, contacts: [])
+    try world.publish("schema", [42], by: first)
+    world.isLost = { $0.source == first.endpoint }
+    let chain = try (2...4).map { try start($0, contacts: [World.endpoint($0 - 1)]) }
+    #expect(!world.run(120_000) { chain.contains { $0.node.isReady } })
+    #expect(
+      chain.allSatisfy {
+        $0.notices.contains { $0.kind == .contactsAwaited && $0.endpoint == first.endpoint }
+      })
+    world.isLost = { _ in false }
+    #expect(world.run(30_000) { chain.contains { $0.node.isReady } })
+    #expect(chain.allSatisfy { !$0.node.isReady || $0.node.tupleCount == 1 })
+    #expect(world.run(10_000) { chain.allSatisfy { $0.node.isReady && $0.node.tupleCount == 1 } })
+  }
+
   @Test func `members with stores, and a newcomer after them, do not wait for a machine that is gone`() throws
   {
     let disks = try cluster().map { world.stop($0, isKill: true) }

@@ -7,10 +7,9 @@ import Testing
 struct DetourTests {
   private let world = World()
 
-  private func configuration(isReleased: Bool = false) -> Configuration {
+  private func configuration() -> Configuration {
     var configuration = World.small
     (configuration.viewTarget, configuration.viewCapacity) = (3, 3)
-    if isReleased { configuration.ablations = .levels }
     return configuration
   }
 
@@ -45,9 +44,8 @@ struct DetourTests {
     #expect(world.run(600_000) { relay.node.neighbours.count <= 3 } && isConnected)
   }
 
-  @Test(arguments: [false, true])
-  func `trades of neighbours split no cluster, as they do among released members`(isReleased: Bool) throws {
-    var configuration = configuration(isReleased: isReleased)
+  @Test func `trades of neighbours split no cluster`() throws {
+    var configuration = configuration()
     configuration.exploreInterval = .milliseconds(200)
     let members = try world.cluster(8, configuration: configuration)
     try #require(world.run(60_000) { isConnected })
@@ -56,7 +54,7 @@ struct DetourTests {
       world.sent.removeAll()
       return !isConnected
     }
-    #expect(hasSplit == isReleased)
-    #expect(hasSplit || members.reduce(0) { $0 + $1.counters.linksDown } > 200)
+    #expect(!hasSplit)
+    #expect(members.reduce(0) { $0 + $1.counters.linksDown } > 200)
   }
 }

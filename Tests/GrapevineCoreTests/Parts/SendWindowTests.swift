@@ -75,7 +75,7 @@ final class SendWindowTests {
     entry.isUnsupplied = isUnsupplied
     parts.streams.raiseFloor(of: place, on: slot, to: floor)
     window.reconsiderWaiting(
-      for: slot, in: place, after: entry, hasRisen: true, &parts.store, &parts.streams, parts.links)
+      for: slot, in: place, after: entry, hasRisen: true, &parts.store, &parts.streams)
   }
 
   private func firstWithheld() -> UInt64? {

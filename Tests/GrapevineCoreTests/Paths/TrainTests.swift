@@ -139,20 +139,6 @@ struct TrainTests {
     #expect(!members[0].notices.contains { $0.kind == .datagramsTooLong })
   }
 
-  @Test func `a released member gets only frames that it can read`() throws {
-    var released = configuration(isOneHost: true)
-    released.ablations = .levels
-    let members = [
-      try world.add(1, configuration: configuration(isOneHost: true)),
-      try world.add(2, configuration: released),
-    ]
-    world.join(members[0], [])
-    world.join(members[1], [members[0].endpoint])
-    world.run(1_000)
-    let frames = try flood(members, 250...750, count: 20_000)
-    #expect(frames.max() ?? 0 <= 1_200 && share(of: 1_200, in: frames) < 0.05)
-  }
-
   @Test func `a long datagram from another host is dropped and counted`() throws {
     let member = try world.cluster(2, configuration: configuration(isOneHost: true))[0]
     let bytes = [Frame.link] + World.bytes(3_000)

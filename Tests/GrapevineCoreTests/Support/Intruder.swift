@@ -26,7 +26,8 @@ struct Intruder {
     endpoint = World.endpoint(number)
     cookie = try Self.cookie(for: endpoint, id: id, nonce: 77, of: victim, in: world)
     let connect = Connect(
-      nonce: 77, cookie: cookie, sender: id, need: need, window: 64, extensions: extensions)
+      nonce: 77, cookie: cookie, sender: id, need: need, window: 64,
+      features: PeerFeatures(extensions: extensions.union(.required)))
     let reply = try #require(Self.ask(.connect(connect), victim, from: endpoint, in: world).first)
     guard case .accept(let answer, _) = reply else { throw IntruderError.notAccepted }
     let keys = Links.linkKeys(nonce: 77, cookie: cookie, initiator: id, responder: answer.sender)

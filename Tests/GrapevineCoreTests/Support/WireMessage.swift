@@ -90,7 +90,9 @@ extension WireMessage {
     case .hello(let hello): hello.write(to: &writer)
     case .challenge(let challenge): challenge.write(to: &writer)
     case .connect(let connect): connect.write(to: &writer)
-    case .accept(let answer, let records): Self.write(MessageKind.accept, answer, records, to: &writer)
+    case .accept(let answer, let records):
+      Self.write(MessageKind.accept, answer, records, to: &writer)
+      PeerFeatures().write(to: &writer)
     case .refuse(let answer, let records): Self.write(MessageKind.refuse, answer, records, to: &writer)
     case .acknowledge(let highest, let count):
       writer.write(MessageKind.acknowledge)
@@ -209,9 +211,7 @@ extension WireMessage {
     case MessageKind.connect: self = .connect(try Connect(from: &cursor))
     case MessageKind.accept:
       self = .accept(try Answer(from: &cursor), try Self.records(from: &cursor))
-      let extensions = try Extensions(atEndOf: &cursor)
-      _ = try extensions.readSlicedLimit(from: &cursor)
-      _ = try ProtocolLevel(atEndOf: &cursor)
+      _ = try PeerFeatures(from: &cursor)
     case MessageKind.refuse: self = .refuse(try Answer(from: &cursor), try Self.records(from: &cursor))
     case MessageKind.acknowledge:
       self = .acknowledge(highest: try cursor.read(UInt16.self), count: try cursor.read(UInt16.self))
@@ -235,7 +235,7 @@ extension WireMessage {
       self = .dropped(
         origin: dropped.origin, floor: dropped.floor, age: dropped.sentAt.units(until: Instant()))
     case MessageKind.droppedSeen: self = .droppedSeen(try cursor.read(UInt64.self))
-    case MessageKind.age, MessageKind.earlyAge: self = .age(try cursor.readVariable())
+    case MessageKind.age: self = .age(try cursor.readVariable())
     case MessageKind.coordinates: self = .coordinates(try Self.positions(from: &cursor))
     case MessageKind.forwardJoin: self = .forwardJoin(try ForwardJoin(from: &cursor))
     case MessageKind.shuffle:
@@ -283,7 +283,7 @@ extension WireMessage {
   private static func states(from cursor: inout Cursor) throws(DecodeError) -> [StreamState] {
     var states: [StreamState] = []
     for _ in 0..<(try cursor.read(UInt8.self)) {
-      let entry = try DigestEntry(from: &cursor, .current)
+      let entry = try DigestEntry(from: &cursor)
       let ranges = try ranges(after: entry.floor, entry.ranges, from: &cursor)
       var state = StreamState(entry.origin, floor: entry.floor, ranges: ranges)
       state.entry = entry

@@ -73,24 +73,6 @@ struct OwnStoreTests {
     #expect([last, returned].allSatisfy { $0.tuples == ["kept": [1]] })
   }
 
-  @Test("tombstones stay beside a member of 0.4.0, whose store would keep no removed key")
-  func besideReleased() throws {
-    var older = configuration
-    older.ablations = .levels
-    let new = try start(1, joining: [])
-    let old = try world.add(2, id: runs, configuration: older, knowsAddress: true)
-    old.node.setTimeOfDay(milliseconds: world.timeOfDay(old), now: world.now)
-    world.join(old, [World.endpoint(1)])
-    world.run(2_000)
-    try world.publish("k", [1], by: new)
-    try world.remove("k", by: new)
-    world.run(600_000)
-    #expect([new, old].map { $0.node.tombstoneCount } == [1, 1])
-    _ = world.stop(old)
-    let upgraded = try start(2, with: records(of: old, from: .changes), joining: [1])
-    #expect(world.run(250_000) { [new, upgraded].allSatisfy { $0.node.tombstoneCount == 0 } })
-  }
-
   @Test(
     "a value stays replaced though all were restarted before its successor expired",
     arguments: Source.allCases)

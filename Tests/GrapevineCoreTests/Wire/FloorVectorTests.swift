@@ -19,17 +19,4 @@ struct FloorVectorTests {
       #expect(try read(bytes(of: [message])) { try WireMessage(from: &$0, sender: 0) } == message)
     }
   }
-
-  @Test func `a link has the lower level of its two ends, also beside a later release`() throws {
-    let later = try read([9]) { try ProtocolLevel(atEndOf: &$0) }
-    #expect(min(later, .current) == .release8)
-    var released = World.small
-    released.ablations = .levels
-    let world = World()
-    let first = try world.cluster(2)[0]
-    _ = try world.admit(3, released)
-    var levels: [UInt64: ProtocolLevel] = [:]
-    for slot in first.node.links.up { levels[first.node.links[slot].peer] = first.node.links[slot].level }
-    #expect(levels == [2: .release8, 3: .release4])
-  }
 }

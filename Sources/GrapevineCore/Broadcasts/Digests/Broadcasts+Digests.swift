@@ -7,7 +7,7 @@ extension Broadcasts {
       DigestEntry.headLimit + DigestEntry.rangeLimit,
       past.unaware.contains(slot) ? 0 : streams.dropped.room(on: slot)
     )
-    let mark: OneHopMark = mark(from: streams[0, on: slot].floor &+ 1, of: 0, on: slot, links)
+    let mark: OneHopMark = mark(from: streams[0, on: slot].floor &+ 1, of: 0, on: slot)
     guard writer.remaining >= before + mark.length + 2 + room else { return }
     if before > 0 { streams.dropped.write(slot, to: &writer, now: now) }
     let start = writer.count
@@ -22,14 +22,14 @@ extension Broadcasts {
         count += 1
       }
       digests.didAnnounce(
-        place, on: slot, awaitsConfirmation: awaitsConfirmation(place, on: slot, links, now: now))
+        place, on: slot, awaitsConfirmation: digests.isUnconfirmed(place, on: slot, streams, now: now))
       next = digests.nextChanged(on: slot, from: place + 1, streams)
     }
     while !streams.answers.isEmpty, count < .max, writer.remaining >= room,
       let record = streams.answers.take(for: slot)
     {
       var entry: DigestEntry = DigestEntry(evicted: record.origin, floor: record.floor)
-      entry.isSkipped = record.isSkipped && links[slot].level >= .release5
+      entry.isSkipped = record.isSkipped
       entry.write(to: &writer)
       count += 1
     }
@@ -78,27 +78,21 @@ extension Broadcasts {
     let pending: UInt64? = firstUnannounced(of: place, on: slot, links, now: now)
     let stream = streams[place]
     let floor = pending.map { min(stream.floor, $0 - 1) } ?? stream.floor
-    let low = min(
-      max(store.keptLow(of: place, for: slot, streams, links), store[place].departed.gapHigh), floor)
+    let low = min(max(store[place].droppedHigh, store[place].departed.gapHigh), floor)
     // Others are asked first for the messages of a sender with a thin uplink.
     let isSpared: Bool = place == 0 && tree.uplink.spares(slot, now: now) && !tree.isEager(slot)
     var entry: DigestEntry = DigestEntry(
       origin: stream.origin, floor: floor, available: floor - low,
       hops: isSpared ? GossipHeader.hopsLimit : hops(of: floor, place), ranges: 0)
-    if links[slot].level >= .release5 {
-      let (theirs, start): (UInt64, UInt64) = (
-        streams[place, on: slot].floor, streams.starts.number(of: place, on: slot)
-      )
-      entry.isSkipped = low > 0 && low <= max(stream.settled.skipped, store[place].departed.gapHigh)
-      if theirs < low { entry.age = store[place].departed.age(of: low, now: now) }
-      if theirs < start { entry.start = start }
-      if links[slot].level >= .release6, max(theirs, store[place].droppedHigh) < store.cut(of: place).highest
-      {
-        entry.history = store.cut(of: place)
-      }
-      entry.isUnsupplied =
-        links[slot].level >= .release5 && recovery.awaitsGap(in: place, store, streams, links)
+    let theirs: UInt64 = streams[place, on: slot].floor
+    let start: UInt64 = streams.starts.number(of: place, on: slot)
+    entry.isSkipped = low > 0 && low <= max(stream.settled.skipped, store[place].departed.gapHigh)
+    if theirs < low { entry.age = store[place].departed.age(of: low, now: now) }
+    if theirs < start { entry.start = start }
+    if max(theirs, store[place].droppedHigh) < store.cut(of: place).highest {
+      entry.history = store.cut(of: place)
     }
+    entry.isUnsupplied = recovery.awaitsGap(in: place, store, streams, links)
     entry.write(to: &writer)
     let rangesAt = writer.count - 1
     guard stream.hasHole, pending == nil else { return }
@@ -134,23 +128,13 @@ extension Broadcasts {
     store.log.find(stream: place, sequence: sequence).map { store.log[$0].hops } ?? GossipHeader.hopsLimit
   }
 
-  /// Whether a stream is announced again, because the other end has not confirmed it.
-  ///
-  /// A released member may never confirm messages that have left the logs. It hears once of a stream that has long been idle.
-  private func awaitsConfirmation(_ place: Int, on slot: Int, _ links: borrowing Links, now: Instant) -> Bool
-  {
-    guard digests.isUnconfirmed(place, on: slot, streams, now: now) else { return false }
-    return links[slot].level >= .release5 || store[place].logged > 0
-      || now < streams[place].lastActive + StreamTable.retention
-  }
-
   /// Handles a neighbour's digest of the system lane, whose streams have no start.
   mutating func onDigest(
     asking: Bool, from slot: Int, entries cursor: inout Cursor, _ links: borrowing Links, now: Instant,
     counters: inout Counters
   ) throws(DecodeError) {
     for _ in 0..<(try cursor.read(UInt8.self)) {
-      let (entry, high): (DigestEntry, UInt64) = try DigestEntry.read(from: &cursor, links[slot].level)
+      let (entry, high): (DigestEntry, UInt64) = try DigestEntry.read(from: &cursor)
       _ = onEntry(entry, high: high, asking: asking, from: slot, links, now: now, counters: &counters)
     }
     spareUplink(links, now: now)
@@ -195,7 +179,7 @@ extension Broadcasts {
       if pushes.hasRepairs(slot) { pushes.dropRepairs(of: place, through: entry.floor, on: slot) }
       if place == 0 { digests.didConfirmOwn(on: slot, now: now) }
     }
-    window.reconsiderWaiting(for: slot, in: place, after: entry, hasRisen: hasRisen, &store, &streams, links)
+    window.reconsiderWaiting(for: slot, in: place, after: entry, hasRisen: hasRisen, &store, &streams)
     streams.recordOffer(of: place, on: slot, low: entry.low + 1, high: high, isSkipped: entry.isSkipped)
     cancelPushes(on: tree.didRead(entry, of: place, from: slot, store, links, now: now))
     let isOwn = place < 2

@@ -6,7 +6,6 @@
 // An heir begins its own leave later than the node that it answered, so no two members hand a message to each other.
 
 extension MessageKind {
-  /// Only for members of `ProtocolLevel.release5`, as is `staying`.
   static let leaving: UInt8 = 0x2d
   static let staying: UInt8 = 0x2e
 }

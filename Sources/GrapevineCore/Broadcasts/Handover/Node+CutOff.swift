@@ -23,7 +23,7 @@ extension Node {
     guard configuration.insistsOnHandover, !isSaved else { return false }
     if hasUnconfirmedMessages { return !links.up.isEmpty || mayHaveRunningMembers }
     // The neighbours that have confirmed the log, or sent it, may have left since.
-    guard heirLinks.isEmpty, !broadcasts.isInherited(by: []), mayHaveRunningMembers else { return false }
+    guard heirs.staying.isEmpty, !broadcasts.isInherited(by: []), mayHaveRunningMembers else { return false }
     return !heirs.leaving.isEmpty || departures.leftAt.map { now < $0 + Self.shortCut } ?? false
   }
 

@@ -13,24 +13,10 @@ extension Node {
     return isNew && links.contacts.all.contains { !membership.hasMember(at: $0) }
   }
 
-  /// The links to members that stay. Released members do not say so; those that are listed count.
-  var heirLinks: SlotSet {
-    var slots: SlotSet = heirs.staying
-    for slot in links.up where links[slot].level < .release5 && membership.isListed(run: links[slot].peer) {
-      slots.insert(slot)
-    }
-    return slots
-  }
-
-  /// The links whose other end can say whether it stays.
-  private var askedLinks: SlotSet {
-    links.up.reduce([]) { links[$1].level >= .release5 ? $0 | SlotSet($1) : $0 }
-  }
-
   /// Asks the neighbours of a leaving node whether they stay.
   mutating func askHeirs(now: Instant) {
     heirs.ask(
-      askedLinks, timeout: configuration.repairTimeout.asNanoseconds + 2 * links.longestRoundTrip, now: now)
+      links.up, timeout: configuration.repairTimeout.asNanoseconds + 2 * links.longestRoundTrip, now: now)
   }
 
   /// Whether members that stay have the messages of the log, if there is anybody.
@@ -40,12 +26,13 @@ extension Node {
   /// history from here. So this node waits for every neighbour's answer, unless members that stay offer the same history.
   func isInherited(now: Instant) -> Bool {
     guard mayHaveHeirs(now: now) else { return isLaneHandedOver(heirs: nil) }
-    return broadcasts.isInherited(by: heirLinks) && isLaneHandedOver(heirs: heirLinks)
-      && ((askedLinks - heirs.staying - heirs.leaving).isEmpty || broadcasts.isHistoryOffered(by: heirLinks))
+    return broadcasts.isInherited(by: heirs.staying) && isLaneHandedOver(heirs: heirs.staying)
+      && ((links.up - heirs.staying - heirs.leaving).isEmpty
+        || broadcasts.isHistoryOffered(by: heirs.staying))
   }
 
   private func mayHaveHeirs(now: Instant) -> Bool {
-    !(heirLinks | askedLinks - heirs.leaving).isEmpty || mayHaveOthers(now: now)
+    !(heirs.staying | links.up - heirs.leaving).isEmpty || mayHaveOthers(now: now)
   }
 
   /// A number that rises when neighbours receive more of the messages that depend on this node.
@@ -71,7 +58,7 @@ extension Node {
     let mayRemain: Bool = mayHaveHeirs(now: now) || membership.table.counts.failed > 0
     guard mayRemain || broadcasts.past.hasHadNeighbours else { return }
     // Where all members leave at once, a message is safe once a neighbour has confirmed it.
-    let heirs: SlotSet? = mayRemain ? heirLinks : nil
+    let heirs: SlotSet? = mayRemain ? heirs.staying : nil
     let large = transfers.unsafe(heirs: heirs)
       .filter { !broadcasts.isConfirmedInSlices($0, by: heirs ?? links.up, links) }
     var notice = Notice(.messagesNotHandedOver)

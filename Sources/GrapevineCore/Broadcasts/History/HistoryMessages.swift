@@ -1,4 +1,4 @@
-// History on the wire. All of it is for members of `ProtocolLevel.release6`.
+// History on the wire.
 //
 //   HISTORY?   0x22  copy(v)  limit(v)  ranges(1) x [skip(v) count(v)]      pieces that are wanted; none ends the exchange
 //   HISTORY    0x23  copy(v)  length(v)  pieceLength(v)  index(v)  bytes    a piece of a `SavedLog`

@@ -66,7 +66,6 @@ extension Node {
   mutating func onHistory(_ kind: UInt8, from slot: Int, _ cursor: inout Cursor, now: Instant)
     throws(DecodeError)
   {
-    guard links[slot].level >= .release6 else { throw .unknownKind }
     guard kind == MessageKind.historyPiece else {
       let request: HistoryRequest = try HistoryRequest(from: &cursor)
       if history.uploads.needsCopy(for: request, on: slot) {
@@ -147,7 +146,7 @@ extension Node {
       if download.isFruitless { history.endDownload(now: now) }
     }
     if now >= history.chooseAt {
-      let slots: [Int] = lifecycle == .leaving ? [] : links.up.filter { links[$0].level >= .release6 }
+      let slots: SlotSet = lifecycle == .leaving ? [] : links.up
       let offers: [(slot: Int, count: UInt64)] = slots.map { ($0, broadcasts.olderMessages(at: $0)) }
       history.choose(offers, room: copyRoom, now: now)
     }

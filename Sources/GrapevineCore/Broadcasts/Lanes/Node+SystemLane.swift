@@ -4,13 +4,6 @@
 extension Node {
   /// Broadcasts a message between nodes, which begins with the empty tag.
   mutating func broadcast(system payload: UnsafeRawBufferPointer, now: Instant) throws(BroadcastError) {
-    guard lane.sharing.isShared else { return try broadcastOnLane(payload, now: now) }
-    _ = try broadcasts.broadcast(
-      payload, level: .reliable, isTagged: true, links, now: now, counters: &counters)
-  }
-
-  /// Broadcasts a message that members without a system lane do not need.
-  mutating func broadcastOnLane(_ payload: UnsafeRawBufferPointer, now: Instant) throws(BroadcastError) {
     lane.wake()
     _ = try lane.broadcasts.broadcast(
       payload, level: .reliable, isTagged: true, links, now: now, counters: &counters)
@@ -68,7 +61,6 @@ extension Node {
   mutating func onLane(_ slot: Int, from cursor: inout Cursor, now: Instant, into effects: inout Effects)
     throws(DecodeError) -> Bool
   {
-    guard lane.links.contains(slot) else { throw .unknownKind }
     lane.wake()
     var (elicits, prefix) = (false, GossipPrefix())
     while cursor.remaining > 0 {
@@ -127,10 +119,6 @@ extension Node {
   @inline(never)
   mutating func advanceLane(now: Instant, into effects: inout Effects) {
     lane.broadcasts.streams.reserve(members: membership.table.livingCount)
-    if lane.sharing.advance(now: now) {
-      withUnsafeBytes(of: (UInt8(0), SystemMessage.shared)) { try? broadcastOnLane($0, now: now) }
-    }
-    links.extensions = configuration.extensions.union(lane.sharing.isShared ? .sharesLane : [])
     if now >= lane.broadcasts.nextDeadline {
       _ = lane.broadcasts.resendDigests(on: links.up, now: now, into: &effects)
       lane.broadcasts.releaseWithheld(links, now: now)
@@ -150,13 +138,11 @@ extension Node {
     }
   }
 
-  /// Whether the neighbours have this node's messages of the lane, and members that stay have those of all. While the
-  /// lanes are shared, it has none that must outlast this node.
+  /// Whether the neighbours have this node's messages of the lane, and members that stay have those of all.
   ///
   /// - Parameter heirs: The links to members that stay; nil when there is nobody.
   func isLaneHandedOver(heirs: SlotSet?) -> Bool {
-    lane.sharing.isShared
-      || lane.broadcasts.isHandedOver(to: lane.links)
-        && heirs.map { lane.broadcasts.isInherited(by: $0, needsMessages: false) } ?? true
+    lane.broadcasts.isHandedOver(to: links.up)
+      && heirs.map { lane.broadcasts.isInherited(by: $0, needsMessages: false) } ?? true
   }
 }

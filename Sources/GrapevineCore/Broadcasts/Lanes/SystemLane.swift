@@ -6,22 +6,16 @@
 // and their loss is no gap.
 
 extension MessageKind {
-  /// The rest of the frame belongs to the system lane. Only for members with `Extensions.lanes` in their handshake.
+  /// The rest of the frame belongs to the system lane.
   static let lane: UInt8 = 0x14
-}
-
-extension Extensions {
-  /// `MessageKind.lane` and `MessageKind.waiting`.
-  static let lanes: Extensions = Extensions(rawValue: 64)
 }
 
 /// The broadcasts of the system lane, and its turns on the links.
 struct SystemLane: ~Copyable {
   private let inPlace: InPlace = InPlace()
   var broadcasts: Broadcasts
-  var sharing: LaneSharing = LaneSharing()
-  /// The links whose two ends have the lane.
-  private(set) var links: SlotSet = []
+  /// The links that are up.
+  private var links: SlotSet = []
   /// Whether it may have work. While it has none, a step does not look at it.
   private(set) var isAwake: Bool = false
   /// The links whose last payload was of this lane.
@@ -48,9 +42,7 @@ struct SystemLane: ~Copyable {
 
   /// When the lane has work next.
   var nextDeadline: Instant {
-    links.reduce(min(broadcasts.nextDeadline, sharing.nextDeadline)) {
-      min($0, broadcasts.digests.dueAt($1))
-    }
+    links.reduce(broadcasts.nextDeadline) { min($0, broadcasts.digests.dueAt($1)) }
   }
 
   /// Returns the kinds of messages that are due on a link.
@@ -73,11 +65,8 @@ struct SystemLane: ~Copyable {
 
 // Links.
 extension SystemLane {
-  mutating func linkUp(_ slot: Int, _ all: borrowing Links, isFirst: Bool, now: Instant) {
+  mutating func linkUp(_ slot: Int, _ all: borrowing Links, now: Instant) {
     wake()
-    let common: Extensions = all.extensions.contains(.lanes) ? all[slot].extensions : []
-    sharing.linkUp(slot, common, isFirst: isFirst, now: now)
-    guard common.contains(.lanes) else { return }
     links.insert(slot)
     broadcasts.linkUp(slot, all, now: now)
   }
@@ -85,9 +74,8 @@ extension SystemLane {
   /// - Parameter others: The remaining links.
   mutating func linkDown(_ slot: Int, others: SlotSet, _ all: borrowing Links, now: Instant) {
     wake()
-    sharing.linkDown(slot)
     links.remove(slot)
-    broadcasts.linkDown(slot, others: others & links, all, now: now)
+    broadcasts.linkDown(slot, others: others, all, now: now)
   }
 }
 

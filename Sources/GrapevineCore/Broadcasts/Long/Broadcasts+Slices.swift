@@ -199,9 +199,9 @@ extension Broadcasts {
     _ links: borrowing Links, now: Instant, counters: inout Counters
   ) -> Int? {
     let entry = message.entry
-    let (header, age) = (header(of: entry, count: 1), age(of: entry, for: slot, links, now: now))
+    let (header, age) = (header(of: entry, count: 1), age(of: entry, now: now))
     let mark: OneHopMark = mark(
-      from: entry.sequence, through: entry.sequence, of: Int(entry.stream), on: slot, links)
+      from: entry.sequence, through: entry.sequence, of: Int(entry.stream), on: slot)
     // A byte stays free for the probe that measures the round trip.
     let room =
       writer.remaining - mark.length - Self.length(ofAge: age) - (links[slot].wantsProbe(now: now) ? 1 : 0)

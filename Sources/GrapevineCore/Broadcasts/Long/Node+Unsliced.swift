@@ -1,7 +1,6 @@
-// Long messages for neighbours that accept no slices of their length: members of 0.3.0 and before, and those with a small
-// log.
+// Long messages for a neighbour whose log is too small to accept them in slices.
 //
-// Such a neighbour gets the message as it always did, as a transfer. The announcement has the message's number, so a member
+// Such a neighbour gets the message as a transfer. The announcement has the message's number, so a member
 // that receives both forms delivers one. The push waits for room among the transfers, and so the sender does.
 
 extension Node {

@@ -5,7 +5,7 @@
 // Each end broadcasts its side on the system lane, in as many parts as it needs. `partner` is the run at the other end.
 
 extension SystemMessage {
-  /// A part of a `MeetingSide`. Members of 0.5.0 and before forward it and ignore it, as this node does with their 0x43.
+  /// A part of a `MeetingSide`.
   static let meeting: UInt8 = 0x45
 }
 

@@ -10,14 +10,14 @@ extension Node {
   /// The longest wait. Chosen here: as long as for a missing message, for each of the two sides.
   private var meetingTimeout: Nanoseconds { 2 * configuration.gapPatience.asNanoseconds }
 
-  private var canMeet: Bool { membership.isEnabled && lifecycle == .connected && !lane.sharing.isShared }
+  private var canMeet: Bool { membership.isEnabled && lifecycle == .connected }
 
   /// Begins a meeting if a new link leads to a stranger that this node was told to join. A member that is listed, also as failed, is
   /// no stranger.
   ///
   /// A second link may lead to the same cluster, whose messages since the first one are no history. So a node has one meeting at a time.
   mutating func announceMeeting(on slot: Int, now: Instant) {
-    guard meetings.take(links[slot].endpoint), canMeet, links[slot].level >= .release6,
+    guard meetings.take(links[slot].endpoint), canMeet,
       membership.table.place(ofAnyRun: links[slot].peer) == nil,
       !membership.hasMember(at: links[slot].endpoint),
       !meetings.isAwaited(now: now)
@@ -90,7 +90,7 @@ extension Node {
   @inline(never)
   mutating func advanceMeetings(now: Instant) {
     while let part = meetings.unsent.first,
-      part.withUnsafeBytes({ (try? broadcastOnLane($0, now: now)) != nil })
+      part.withUnsafeBytes({ (try? broadcast(system: $0, now: now)) != nil })
     {
       meetings.unsent.removeFirst()
     }
@@ -109,7 +109,7 @@ extension Node {
     var unaware: SlotSet = []
     if let name = meetings.herald?.name, let place = lane.broadcasts.streams.place(of: name.origin, .reliable)
     {
-      for slot in lane.links & links.up where links[slot].level >= .release6 {
+      for slot in links.up {
         if lane.broadcasts.streams[place, on: slot].floor < name.sequence { unaware.insert(slot) }
       }
     }

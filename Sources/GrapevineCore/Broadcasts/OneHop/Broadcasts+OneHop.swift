@@ -93,12 +93,8 @@ extension Broadcasts {
   ///
   /// - Parameter last: The last message that leaves with the mark; 0 for none.
   @inline(__always)
-  func mark(
-    from sequence: UInt64, through last: UInt64 = 0, of place: Int, on slot: Int, _ links: borrowing Links
-  ) -> OneHopMark {
-    guard place == 0, sequence < oneHop.sent.upperBound, links[slot].level >= .release8 else {
-      return OneHopMark()
-    }
+  func mark(from sequence: UInt64, through last: UInt64 = 0, of place: Int, on slot: Int) -> OneHopMark {
+    guard place == 0, sequence < oneHop.sent.upperBound else { return OneHopMark() }
     let begun: Range<UInt64> = oneHop.sent.clamped(to: 0..<max(pushes.unsent.first, last + 1))
     return OneHopMark(begun.clamped(to: window.waits.ownBase(slot) + 1 ..< .max))
   }

@@ -130,9 +130,9 @@ extension Broadcasts {
   ) -> Int {
     let first = store.log[start]
     let head = (first.hops == 0 ? 1 : 9) + variableLength(first.sequence)
-    let age = age(of: first, for: slot, links, now: now)
+    let age = age(of: first, now: now)
     let place = Int(first.stream)
-    let widest: OneHopMark = mark(from: first.sequence, through: nextSequence, of: place, on: slot, links)
+    let widest: OneHopMark = mark(from: first.sequence, through: nextSequence, of: place, on: slot)
     var room = writer.remaining - head - widest.length - Self.length(ofAge: age)
     var index = start
     var count = 0
@@ -155,7 +155,7 @@ extension Broadcasts {
     }
     guard count > 0 else { return 0 }
     let last: UInt64 = first.sequence &+ UInt64(count - 1)
-    mark(from: first.sequence, through: last, of: place, on: slot, links).write(to: &writer)
+    mark(from: first.sequence, through: last, of: place, on: slot).write(to: &writer)
     Self.write(age: age, to: &writer)
     header(of: first, count: count).write(to: &writer)
     for index in start..<start &+ UInt64(count) {
@@ -264,7 +264,7 @@ extension Broadcasts {
     _ message: LoggedMessage, on slot: Int, to writer: inout Writer, _ links: borrowing Links, now: Instant
   ) -> Bool {
     guard writer.remaining >= Self.singleOverhead + message.payload.count else { return false }
-    Self.write(age: age(of: message.entry, for: slot, links, now: now), to: &writer)
+    Self.write(age: age(of: message.entry, now: now), to: &writer)
     header(of: message.entry, count: 1).write(to: &writer)
     writer.writeVariable(UInt64(message.payload.count))
     writer.write(message.payload)
@@ -279,9 +279,9 @@ extension Broadcasts {
   /// One unit less than was counted, so that the ages that several members add up are never too long. It uses six of
   /// the bytes that `GossipHeader.lengthLimit` leaves free before a number of up to 49 bits.
   @inline(__always)
-  func age(of entry: MessageLog.Entry, for slot: Int, _ links: borrowing Links, now: Instant) -> UInt32 {
+  func age(of entry: MessageLog.Entry, now: Instant) -> UInt32 {
     let units = entry.sentAt.units(until: now)
-    guard units > 1, links[slot].extensions.contains(.ages), entry.sequence < 1 << 49 else { return 0 }
+    guard units > 1, entry.sequence < 1 << 49 else { return 0 }
     return units &- 1
   }
 

@@ -292,8 +292,7 @@ extension PushQueues {
     except source: SlotSet, _ store: inout MessageStore, _ links: borrowing Links, counters: inout Counters
   ) {
     let index = store.log.head &- 1
-    var targets = store.log[index].targets
-    for slot in links.up - source where links[slot].extensions.contains(.urgency) { targets.insert(slot) }
+    let targets: SlotSet = store.log[index].targets | (links.up - source)
     if urgent.add(index, to: targets) {
       store.addTargets(targets, at: index)
     } else {

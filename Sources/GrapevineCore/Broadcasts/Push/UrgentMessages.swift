@@ -47,9 +47,7 @@ extension Broadcasts {
     where index >= max(store.log.tail, pushes.cursor(slot)) && store.log[index].targets.contains(slot) {
       let start = writer.count
       // The number leaves room for the mark in what is reserved for a header.
-      if links[slot].extensions.contains(.urgency), store.log[index].sequence < 1 << 42 {
-        writer.write(MessageKind.urgent)
-      }
+      if store.log[index].sequence < 1 << 42 { writer.write(MessageKind.urgent) }
       let marked = writer.count - start
       writer.release(marked)
       let hasRoom = writeSingle(index, hops: store.log[index].hops, on: slot, to: &writer, links, now: now)

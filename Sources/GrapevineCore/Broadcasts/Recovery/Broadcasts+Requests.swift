@@ -32,8 +32,7 @@ extension Broadcasts {
       let fitting: UInt64 = store.hasRoomBehindHole(in: place) ? end : min(end, reach)
       let holesThrough = asksBytes && after == 0 ? writeSlicesWanted(place, through: fitting, to: &writer) : 0
       let start: UInt64 = streams[place].settled.start
-      let isHistory: Bool =
-        store.budget != nil && streams[place].floor < start && links[slot].level >= .release6
+      let isHistory: Bool = store.budget != nil && streams[place].floor < start
       if isHistory, start < end, after == 0 {
         _ = writeRequest(
           place, after: start, through: end, limit: limit, omitsPartials: asksBytes, to: &writer)
@@ -113,17 +112,17 @@ extension Broadcasts {
       let isHistory: Bool = kind == MessageKind.requestEarlier
       try onRequest(from: slot, isHistory: isHistory, cursor: &cursor, links, now: now, counters: &counters)
       return true
-    case MessageKind.lowestWanted where links[slot].level >= .release6:
+    case MessageKind.lowestWanted:
       try onQuestion(from: slot, &cursor, isCopying: isCopying, links, now: now)
       return true
-    case MessageKind.lowest where links[slot].level >= .release6:
+    case MessageKind.lowest:
       recovery.onAnswer(try PollAnswer(from: &cursor), from: slot, store, streams, digests, links, now: now)
       return true
     case MessageKind.prune: cancelPushes(on: tree.onPrune(slot, isLastWayOut: isLastWayOut(slot), now: now))
     case MessageKind.graft:
       if !tree.isEager(slot) { didChangeTree(links, now: now) }
       cancelPushes(on: tree.onGraft(slot, now: now))
-    case MessageKind.oneHop where links[slot].level >= .release8:
+    case MessageKind.oneHop:
       tree.onMark(try OneHopMark(from: &cursor), from: slot)
     default: throw .unknownKind
     }
@@ -163,9 +162,7 @@ extension Broadcasts {
   /// kept ones begin.
   func supply(_ wanted: Repair, to slot: Int, _ links: borrowing Links, now: Instant) {
     let place = Int(wanted.stream)
-    let (low, gapHigh): (UInt64, UInt64) = (
-      store.keptLow(of: place, for: slot, streams, links), store[place].departed.gapHigh
-    )
+    let (low, gapHigh): (UInt64, UInt64) = (store[place].droppedHigh, store[place].departed.gapHigh)
     if wanted.next <= max(low, gapHigh) { digests.tell(place, slot, links, now: now) }
     var repair = wanted
     repair.next = store.skippingGap(from: max(wanted.next, low &+ 1), of: place)

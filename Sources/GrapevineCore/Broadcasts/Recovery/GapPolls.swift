@@ -7,7 +7,6 @@
 // behind a hole, and those that a neighbour is still fetching.
 
 extension MessageKind {
-  /// Only for members of `ProtocolLevel.release6`.
   static let lowestWanted: UInt8 = 0x25
   static let lowest: UInt8 = 0x26
 }

@@ -463,9 +463,7 @@ extension Recovery {
   private func polled(
     about place: Int, _ supply: Supply, _ streams: borrowing StreamTable, _ links: borrowing Links
   ) -> SlotSet {
-    var slots: SlotSet = []
-    for slot in links.up where links[slot].level >= .release6 { slots.insert(slot) }
-    return isOverdue(place, streams) ? slots - supply.gapless : slots
+    isOverdue(place, streams) ? links.up - supply.gapless : links.up
   }
 
   /// Returns when a neighbour last answered a poll that it lacks a stream's first missing message; zero if it has not.

@@ -313,16 +313,6 @@ extension MessageStore {
     return nil
   }
 
-  /// Returns the number of a stream above which a neighbour can request messages.
-  ///
-  /// Members of 0.5.0 and before fetch all that is offered. So one that may be a newcomer is offered as much as a log holds.
-  func keptLow(of place: Int, for slot: Int, _ streams: borrowing StreamTable, _ links: borrowing Links)
-    -> UInt64
-  {
-    let mayBeNew: Bool = streams[place, on: slot].floor == 0 && links[slot].level < .release6
-    return max(shares[place].droppedHigh, mayBeNew ? cut(of: place).ofLog : 0)
-  }
-
   /// Returns the time since which no message was dropped.
   func coveredTime(since joinedAt: Instant, _ streams: borrowing StreamTable, now: Instant) -> Nanoseconds {
     var (least, most): (UInt32?, UInt32) = (kept.droppedContent?.units(until: now), 0)

@@ -250,7 +250,7 @@ extension Plumtree {
   /// Grafts all links, so that our next message shapes the tree without a detour.
   mutating func graftAll(_ links: borrowing Links) {
     added = links.up - eager
-    for slot in links.up where links[slot].level >= .release8 { graft(slot) }
+    for slot in links.up { graft(slot) }
   }
 
   /// Makes those links lazy again whose GRAFT has not left.

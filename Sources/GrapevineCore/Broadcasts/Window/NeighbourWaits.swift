@@ -9,7 +9,6 @@
 // A sender whose last link has timed out waits for a new link as for a neighbour without progress.
 
 extension MessageKind {
-  /// Only for members with `Extensions.lanes` in their handshake.
   static let waiting: UInt8 = 0x15
 }
 
@@ -62,7 +61,7 @@ struct NeighbourWaits: ~Copyable {
   static var period: Nanoseconds { 200_000_000 }
   /// The overdue time from which a neighbour is named. Chosen here: longer than a stall that a lost link or a burst of losses causes.
   private static var slowTime: Nanoseconds { 3_000_000_000 }
-  /// The time for which WAITING counts. Source: Docs/wire.md. Members of `ProtocolLevel.release6` repeat it at every check.
+  /// The time for which WAITING counts. Source: Docs/wire.md. Members repeat it at every check.
   private static var waitingTime: Nanoseconds { 3_000_000_000 }
 
   /// The age of a link up to which the round trip of the former one counts. Chosen here: as long as `RoundTrip` keeps a least sample.
@@ -194,8 +193,8 @@ extension NeighbourWaits {
   }
 
   /// Whether a neighbour's WAITING is recent enough to explain its delay.
-  private func isWaiting(_ slot: Int, _ links: borrowing Links, now: Instant) -> Bool {
-    now + (links[slot].level >= .release6 ? Self.waitingTime - 5 * Self.period : 0) < records[slot].waitsUntil
+  private func isWaiting(_ slot: Int, now: Instant) -> Bool {
+    now + (Self.waitingTime - 5 * Self.period) < records[slot].waitsUntil
   }
 }
 
@@ -243,7 +242,7 @@ extension NeighbourWaits {
   ///   - queues: The neighbours that still answer, and for which output waits.
   /// - Returns: The neighbours that are slow.
   mutating func judge(isBehind: Bool, queues: SlotSet, _ links: borrowing Links, now: Instant) -> SlotSet {
-    let waiting: SlotSet = linked.reduce([]) { isWaiting($1, links, now: now) ? $0 | SlotSet($1) : $0 }
+    let waiting: SlotSet = linked.reduce([]) { isWaiting($1, now: now) ? $0 | SlotSet($1) : $0 }
     let isBusy: Bool = isBehind && blockingOthers.isEmpty
     let wasPaused: Bool = isWatching && now.since(checkedAt) > 3 * Self.period
     let isBottleneck: Bool =
@@ -270,7 +269,7 @@ extension NeighbourWaits {
       }
     }
     // No neighbour is excused by its own delay, and a busy node is late whoever else is.
-    for slot in linked where !isBusy && links[slot].extensions.contains(.lanes) {
+    for slot in linked where !isBusy {
       if !(delaying & awaited - SlotSet(slot)).isEmpty { waitingDue.insert(slot) }
     }
     (checkedAt, blocking) = (now, [])

@@ -129,7 +129,7 @@ extension Node {
         writer.write(member.run.value)
         writer.write(UInt8(member.isLeftBehind ? 1 : 0))
         // Without room, the next report follows in time.
-        try? broadcastOnLane(writer.written(from: 0), now: now)
+        try? broadcast(system: writer.written(from: 0), now: now)
       }
     }
   }

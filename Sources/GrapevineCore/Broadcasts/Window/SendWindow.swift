@@ -254,16 +254,14 @@ extension SendWindow {
   @inline(__always)
   mutating func reconsiderWaiting(
     for slot: Int, in place: Int, after entry: DigestEntry, hasRisen: Bool, _ store: inout MessageStore,
-    _ streams: inout StreamTable, _ links: borrowing Links
+    _ streams: inout StreamTable
   ) {
     let (wasAwaited, wasBehind): (Bool, Bool) = (
       waits.awaited.contains(slot), streams[place, on: slot].isBehindLog
     )
     if hasRisen { waits.didConfirm(slot) }
-    // A released member does not say it.
-    let isUnsupplied: Bool = links[slot].level >= .release5 ? entry.isUnsupplied : !hasRisen
     streams.setBehindLog(
-      isUnsupplied && streams[place, on: slot].floor < store[place].evictedHigh, in: place, on: slot)
+      entry.isUnsupplied && streams[place, on: slot].floor < store[place].evictedHigh, in: place, on: slot)
     if waits.awaited.contains(slot), !wasAwaited || wasBehind && !streams[place, on: slot].isBehindLog {
       forgetHeld(&store, streams)
     }

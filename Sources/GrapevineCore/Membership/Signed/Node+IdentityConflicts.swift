@@ -47,7 +47,7 @@ extension Node {
       var writer = Writer(bytes)
       writer.write(UInt16(SystemMessage.conflict))
       writer.write(run)
-      try? broadcastOnLane(writer.written(from: 0), now: now)
+      try? broadcast(system: writer.written(from: 0), now: now)
     }
   }
 

@@ -15,7 +15,7 @@ extension HyParView {
       onForwardJoin(walk, from: slot, links: &links, now: now, counters: &counters, into: &effects)
     case MessageKind.shuffle:
       try onShuffle(from: slot, &cursor, links: &links, now: now, counters: &counters, into: &effects)
-    case MessageKind.detour where links[slot].level >= .release6:
+    case MessageKind.detour:
       links.onDetour(try Detour(from: &cursor), from: slot, now: now, counters: &counters, into: &effects)
     default:
       throw .unknownKind

@@ -7,7 +7,6 @@
 // further one reaches twice as far: the expanding ring search of AODV (RFC 3561 §6.4).
 
 extension MessageKind {
-  /// Only for members of `ProtocolLevel.release6`.
   static let detour: UInt8 = 0x32
 }
 
@@ -122,7 +121,7 @@ extension Links {
     var onward: Detour = detour
     onward.hops -= 1
     for slot in up - parting.slots - SlotSet(source)
-    where self[slot].level >= .release6 && (onward.hops > 0 || self[slot].peer == detour.seeker) {
+    where onward.hops > 0 || self[slot].peer == detour.seeker {
       send(on: slot, now: now, counters: &counters, into: &effects) { onward.write(to: &$1) }
     }
   }

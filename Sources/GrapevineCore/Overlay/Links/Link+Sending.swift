@@ -61,9 +61,9 @@ extension Link {
 
 // The length of frames.
 extension Link {
-  /// Whether datagrams leave so fast that the system gets several at once, and the other end understands filled ones.
+  /// Whether datagrams leave so fast that the system gets several at once.
   @inline(__always)
-  var sendsTrains: Bool { path.allowsTrains && level >= .release5 }
+  var sendsTrains: Bool { path.allowsTrains }
 
   /// The length of the next frame with payload to a member of this host; 0 for others. Four fit into each window.
   @inline(__always)

@@ -18,7 +18,7 @@ struct Link: BitwiseCopyable {
 
   // Fields that every step reads stand first, so that they share a cache line.
   var phase: Phase = .free
-  /// The features that the other end understands besides version 1.
+  /// The optional features of the other end.
   var extensions: Extensions = []
   /// The longest payload that the other end accepts in slices; 0 when it accepts none.
   var slicedLimit: UInt32 = 0
@@ -53,17 +53,12 @@ struct Link: BitwiseCopyable {
   var arc = Arc()
 
   init() {}
-
-  /// The level of the protocol that both ends have.
-  var level: ProtocolLevel { handshake.level }
 }
 
 /// The handshake that establishes a link.
 struct LinkHandshake: BitwiseCopyable {
   /// How much we need the link, when the handshake is ours.
   var need = LinkNeed.low
-  /// The lower of the two ends' levels.
-  var level: ProtocolLevel = .release4
   /// Whether we began it, and the other end accepted.
   var isOurs: Bool = false
   /// Whether the endpoint is one of the configured contacts.

@@ -141,6 +141,11 @@ extension Links {
       counters.droppedUnproven &+= 1
       return false
     }
+    guard !connect.features.isOutdated else {
+      refuse(connect, .version, to: source, counters: &counters, into: &effects)
+      reportOtherVersion(at: source, now: now, into: &effects)
+      return false
+    }
     didReplace = false
     if let slot = slot(of: source) {
       let link = links[slot]
@@ -198,8 +203,7 @@ extension Links {
     link.handshake.cookie = connect.cookie
     link.sendKey = keys.fromResponder
     link.receiveKey = keys.fromInitiator
-    (link.extensions, link.slicedLimit) = (connect.extensions, connect.slicedLimit)
-    link.handshake.level = min(connect.level, configuration.level)
+    (link.extensions, link.slicedLimit) = (connect.features.extensions, connect.features.slicedLimit)
     // An upper bound: CONNECT may have been sent several times.
     link.path.bound(by: Self.age(of: connect, now: now))
     link.establish(peerWindow: connect.window, now: now)
@@ -223,11 +227,7 @@ extension Links {
       return
     }
     let answer = Answer(nonce: link.handshake.nonce, sender: identity, detail: window.share)
-    // A peer that sent no extensions cannot read ours.
-    sendAnswer(
-      answer, MessageKind.accept, link.extensions.isEmpty ? [] : extensions, to: link.endpoint,
-      counters: &counters,
-      into: &effects)
+    sendAnswer(answer, MessageKind.accept, to: link.endpoint, counters: &counters, into: &effects)
   }
 
   /// Sends REFUSE, and names others to turn to.
@@ -244,7 +244,7 @@ extension Links {
   }
 
   private mutating func sendAnswer(
-    _ answer: Answer, _ kind: UInt8, _ extensions: Extensions = [], referral: PeerRecord? = nil,
+    _ answer: Answer, _ kind: UInt8, referral: PeerRecord? = nil,
     to endpoint: Endpoint, counters: inout Counters, into effects: inout Effects
   ) {
     guard effects.datagrams.hasRoom else {
@@ -255,7 +255,7 @@ extension Links {
     Frame.begin(Frame.open, in: &writer)
     answer.write(kind, to: &writer)
     writeSample(referral: referral, excluding: endpoint, to: &writer)
-    extensions.write(slicedLimit: slicedLimit, level: configuration.level, to: &writer)
+    if kind == MessageKind.accept { configuration.features.write(to: &writer) }
     Frame.finish(&writer, key: openKey)
     effects.datagrams.commit(length: writer.count, to: endpoint)
     counters.datagramsSent &+= 1
@@ -276,6 +276,15 @@ extension Links {
       counters.droppedUnproven &+= 1
       return nil
     }
+    var ahead: Cursor = cursor
+    for _ in 0..<(try ahead.read(UInt8.self)) { _ = try PeerRecord(from: &ahead) }
+    let features: PeerFeatures = try PeerFeatures(from: &ahead)
+    guard !features.isOutdated else {
+      links.free(slot)
+      reportOtherVersion(at: source, now: now, into: &effects)
+      return nil
+    }
+    (links[slot].extensions, links[slot].slicedLimit) = (features.extensions, features.slicedLimit)
     let keys = Self.linkKeys(
       nonce: answer.nonce, cookie: links[slot].handshake.cookie, initiator: identity, responder: answer.sender
     )
@@ -294,9 +303,6 @@ extension Links {
     closeSecondLink(than: slot, now: now, counters: &counters, into: &effects)
     guard links[slot].phase == .up else { return nil }
     try readSample(from: &cursor, now: now)
-    links[slot].extensions = try Extensions(atEndOf: &cursor)
-    links[slot].slicedLimit = try links[slot].extensions.readSlicedLimit(from: &cursor)
-    links[slot].handshake.level = min(try ProtocolLevel(atEndOf: &cursor), configuration.level)
     return slot
   }
 
@@ -324,13 +330,8 @@ extension Links {
       return false
     }
     guard answer.detail != UInt64(RefusalReason.version.rawValue) else {
-      // It may be exchanged for another version: it is asked again as seldom as others that do not answer.
       links.free(slot)
-      passive.remove(source)
-      if otherVersions.add(source, now: now) {
-        effects.events.append(.versionMismatch(source))
-        effects.add(Notice(.otherVersion, endpoint: source))
-      }
+      reportOtherVersion(at: source, now: now, into: &effects)
       return false
     }
     let isProven = links[slot].phase == .connecting
@@ -345,6 +346,14 @@ extension Links {
     try readSample(from: &cursor, now: now)
     if try ahead.read(UInt8.self) > 0 { referrals.didRead(try PeerRecord(from: &ahead)) }
     return true
+  }
+
+  /// Reports a peer with an incompatible protocol. It may be upgraded, so it is retried like a peer that does not answer.
+  private mutating func reportOtherVersion(at source: Endpoint, now: Instant, into effects: inout Effects) {
+    passive.remove(source)
+    guard otherVersions.add(source, now: now) else { return }
+    effects.events.append(.versionMismatch(source))
+    effects.add(Notice(.otherVersion, endpoint: source))
   }
 }
 
@@ -402,8 +411,7 @@ extension Links {
       } else {
         Connect(
           nonce: link.handshake.nonce, cookie: link.handshake.cookie, sender: identity,
-          need: link.handshake.need, window: window.share,
-          extensions: extensions, slicedLimit: slicedLimit, level: configuration.level
+          need: link.handshake.need, window: window.share, features: configuration.features
         ).write(to: &writer)
       }
     }

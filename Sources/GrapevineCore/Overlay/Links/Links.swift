@@ -28,8 +28,6 @@ struct Links: ~Copyable {
   let openKey: UInt64
   /// That of the cluster's second name, which is accepted too.
   let otherOpenKey: UInt64?
-  /// The features that this node understands besides version 1.
-  var extensions: Extensions
   /// The longest payload that this node accepts in slices; 0 when it accepts none.
   let slicedLimit: UInt32
   let keepalive: Nanoseconds
@@ -91,7 +89,7 @@ struct Links: ~Copyable {
     nonces = SecretNumbers(key: SecretKey(using: &generator))
     openKey = Self.openKey(clusterName: configuration.clusterName)
     otherOpenKey = configuration.otherClusterName.map(Self.openKey)
-    (extensions, slicedLimit) = (configuration.extensions, configuration.slicedLimit)
+    slicedLimit = configuration.slicedLimit
     keepalive = configuration.keepaliveInterval.asNanoseconds
     linkTimeout = configuration.linkTimeout.asNanoseconds
     acknowledgeDelay = configuration.digestDelay.asNanoseconds

@@ -56,8 +56,7 @@ extension Links {
   ///
   /// - Parameter seeksDetour: False for SCAMP, whose members subscribe again when their last holder closes its link.
   mutating func displace(_ slot: Int, seeksDetour: Bool = true) {
-    let needsDetour: Bool =
-      seeksDetour && maySplit && self[slot].level >= .release6 && parting.slots.count < PartingLinks.limit
+    let needsDetour: Bool = seeksDetour && maySplit && parting.slots.count < PartingLinks.limit
     parting.insert(slot)
     if needsDetour { parting.detours.begin(slot) }
   }
@@ -70,8 +69,7 @@ extension Node {
     guard configuration.overlay == .hyParView, links.surroundings.far.isEmpty else { return }
     let busy: SlotSet = broadcasts.busyLinks(now: now) | lane.broadcasts.busyLinks(now: now)
     for slot in (links.maySplit ? links.parting.detours.unproven : links.parting.slots) & busy {
-      var kept: SlotSet = busy | links.parting.slots
-      for other in links.up where links[other].level < .release6 { kept.insert(other) }
+      let kept: SlotSet = busy | links.parting.slots
       // The newest link has asked for the room, so it is the last choice. Only a detour can close it.
       let newest: SlotSet = links.youngestNeighbour().map { SlotSet($0) } ?? []
       guard links.parting.slots.count <= PartingLinks.limit,

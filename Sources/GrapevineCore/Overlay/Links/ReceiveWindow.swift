@@ -7,7 +7,7 @@
 // A WINDOW counts until the next ACKNOWLEDGE, so a lost one needs no repair.
 
 extension MessageKind {
-  /// More room than the handshake has announced. Only for members of `ProtocolLevel.release5`.
+  /// More room than the handshake has announced.
   static let window: UInt8 = 0x2a
 }
 
@@ -109,7 +109,6 @@ struct ReceiveWindow {
     }
     for slot in busy {
       let link: UnsafeMutablePointer<Link> = links.pointer(to: slot)
-      guard link.pointee.level >= .release5 else { continue }
       link.pointee.load.grant = WindowGrant(
         datagrams: UInt16(size / (sending.contains(slot) ? sending : busy).count),
         longest: host.has(link.pointee.endpoint) ? UInt16(Frame.longestOnHost) : 0)

@@ -33,7 +33,7 @@ extension TupleMap {
     guard isEnabled else { return false }
     return hasRecords(slot) || outgoing.isSending(slot) || streams.owesEnd(slot) || sketch.hasAnswer(slot)
       || outgoing.hasParts(slot, of: table, incoming)
-      || links[slot].provesRemovals && removals.hasAnswers(slot)
+      || !isReplica && removals.hasAnswers(slot)
   }
 
   private func hasRecords(_ slot: Int) -> Bool {
@@ -50,7 +50,7 @@ extension TupleMap {
     let start = writer.count
     sketch.writeAnswer(slot, to: &writer)
     outgoing.writeParts(slot, of: table, incoming, to: &writer)
-    if links[slot].provesRemovals { removals.writeAnswers(slot, to: &writer) }
+    if !isReplica { removals.writeAnswers(slot, to: &writer) }
     while outgoing.writePiece(slot, of: table, to: &writer),
       writeRecords(slot, to: &writer, counters: &counters)
     {}

@@ -15,7 +15,7 @@ struct SharedDates {
   /// The greatest `sharedAt` that a neighbour reported.
   private var sharedElsewhere: TupleClock = .none
   /// The `sharedAt` of a store of such a release; 0 for other stores.
-  private var releasedStoreAt: TupleClock = .none
+  private var unprovenStoreAt: TupleClock = .none
   /// Whether a disk lost tuples since `sharedAt`. Tuples that are missing here do not count as removed then.
   private var hasLost: Bool = false
   /// How long to wait for a neighbour with a longer unbroken history.
@@ -31,7 +31,7 @@ struct SharedDates {
   init(horizon: UInt64) { self.horizon = horizon }
 
   /// Whether this node may have missed removals that no member has a removed key of.
-  var hasReleasedStore: Bool { sharedAt != .none && sharedAt <= releasedStoreAt }
+  var hasUnprovenStore: Bool { sharedAt != .none && sharedAt <= unprovenStoreAt }
 
   /// The greatest `sharedAt` of this node and its neighbours.
   var latest: TupleClock { max(sharedAt, sharedElsewhere) }
@@ -44,7 +44,7 @@ struct SharedDates {
   /// - Parameter isWhole: Whether the store lost no tuple.
   mutating func recall(_ history: TupleHistory, isWhole: Bool) {
     (sharedAt, recalledSince, hasLost) = (history.sharedAt, history.sharedSince, !isWhole)
-    if !history.isProven { releasedStoreAt = sharedAt }
+    if !history.isProven { unprovenStoreAt = sharedAt }
   }
 
   /// Begins the history of a new cluster, unless this node continues one.
@@ -108,7 +108,7 @@ struct SharedDates {
   /// Resets the readings that lie in the future: by these, all tombstones would seem expired.
   mutating func distrustFuture(of clock: HybridClock, _ now: Instant) {
     guard !clock.accepts(max(latest, sharedNext, sharedSince), now) else { return }
-    if !clock.accepts(sharedAt, now) { (sharedAt, sharedSince, releasedStoreAt) = (.none, .none, .none) }
+    if !clock.accepts(sharedAt, now) { (sharedAt, sharedSince, unprovenStoreAt) = (.none, .none, .none) }
     if !clock.accepts(sharedSince, now) { sharedSince = .none }
     if !clock.accepts(sharedNext, now) { sharedNext = .none }
     if !clock.accepts(agreedAt, now) { agreedAt = .none }

@@ -33,7 +33,7 @@ extension TupleMap {
       sharedAt: watch.rightDate(of: dates.stored.at), sharedSince: watch.rightDate(of: dates.stored.since))
     // The next run has to wait for its contacts too.
     if readiness.isNew, !readiness.isReached { history = TupleHistory() }
-    history.isProven = !dates.hasReleasedStore
+    history.isProven = !dates.hasUnprovenStore
     return history
   }
 

@@ -8,7 +8,7 @@
 // pages: count(1), and so many entries of hash(8) and date(8).
 
 extension MessageKind {
-  /// Only for members with `Extensions.lanes` in their handshake, as are the next two. See `RemovalSummary`.
+  /// See `RemovalSummary`.
   static let removalSummary: UInt8 = 0x5b
   static let removedWanted: UInt8 = 0x5c
   static let removed: UInt8 = 0x5d

@@ -51,8 +51,7 @@ struct TombstoneRelease {
 extension TupleMap {
   /// Releases the settled tombstones once a minute, unless a member is away or this node's clock is ahead.
   ///
-  /// - Parameter mayLead: Whether this node is connected, and so learns who is away, and all neighbours that would follow it
-  ///   store removed keys. Members of 0.4.0 put none into the stores of applications.
+  /// - Parameter mayLead: Whether this node is connected, and so learns who is away.
   mutating func releaseSettled(_ members: borrowing MemberTable, mayLead: Bool, now: Instant) {
     guard now >= release.checkAt else { return }
     let next: Instant = clock.instant(
@@ -80,17 +79,16 @@ extension TupleMap {
     }
   }
 
-  /// Whether the tombstones of a date are released before the horizon. Members of the releases up to 0.3.0 keep theirs, so
-  /// beside them all do: otherwise the maps would differ.
+  /// Whether the tombstones of a date are released before the horizon. Replicas keep theirs.
   func isReleased(_ date: TupleClock) -> Bool {
-    !hasReleasedMembers && date.milliseconds / TombstoneRelease.step < release.minute
+    !isReplica && date.milliseconds / TombstoneRelease.step < release.minute
   }
 
   /// Whether tombstones seem older here than they are. Their removed keys could be dated in the future.
   private var isClockAhead: Bool { watch.lead > 0 || clock.isInQuestion }
 
   private mutating func releaseAll(before minute: UInt64) {
-    if !hasReleasedMembers, release.advance(to: minute) { dropNext = 0 }
+    if !isReplica, release.advance(to: minute) { dropNext = 0 }
   }
 
   /// Returns the date before which all tuples have arrived, unless a clock is wrong by more than is allowed. Twice the skew:

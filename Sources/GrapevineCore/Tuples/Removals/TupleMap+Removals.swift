@@ -63,7 +63,7 @@ extension TupleMap {
 extension TupleMap {
   var removalSummary: RemovalSummary {
     RemovalSummary(
-      yields: dates.hasReleasedStore, sum: removals.keys.sum, releasedMinute: release.minute)
+      yields: dates.hasUnprovenStore, sum: removals.keys.sum, releasedMinute: release.minute)
   }
 
   /// Handles a message about removals.
@@ -72,7 +72,7 @@ extension TupleMap {
   mutating func onRemovals(_ kind: UInt8, _ cursor: inout Cursor, from slot: Int, now: Instant)
     throws(DecodeError) -> Bool
   {
-    guard links[slot].provesRemovals else { throw .unknownKind }
+    guard !isReplica else { throw .unknownKind }
     let latest = TupleClock(milliseconds: clock.milliseconds(now) &+ clock.skew)
     try removals.receive(kind, &cursor, from: slot, latest: latest, timeout: links[slot].answerTime, now: now)
     return kind == MessageKind.removed

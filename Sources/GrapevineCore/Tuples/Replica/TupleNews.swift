@@ -14,6 +14,18 @@ struct TupleNewsEntry: BitwiseCopyable {
   init() {}
 }
 
+/// The counters that only replicas have.
+package struct NewsCounters: Sendable {
+  /// Updates sent to other replicas.
+  package var sent: UInt64 = 0
+  /// Updates received from other replicas, including duplicates.
+  package var received: UInt64 = 0
+  /// Tuples sent to readers.
+  package var read: UInt64 = 0
+  /// Times a link fell so far behind that updates were skipped and left to a later synchronization.
+  package var overruns: UInt64 = 0
+}
+
 /// A link's position in the ring.
 struct TupleNewsLink: BitwiseCopyable {
   /// The next entry to send.

@@ -60,7 +60,7 @@ extension TupleReplica {
     defer { map.news.unneeded = .all }
     for _ in 0..<records {
       let (record, apart) = try TupleRecord.read(from: &cursor, origin: 0)
-      counters.tupleNewsReceived &+= 1
+      newsCounters.received &+= 1
       guard
         !map.receive(record, apart, from: slot, now: now, counters: &counters, into: &changes),
         let place = map.table.find(record.key), map.table[place].version == record.version

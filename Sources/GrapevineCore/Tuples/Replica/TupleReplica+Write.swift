@@ -85,7 +85,7 @@ extension TupleReplica {
   mutating func settleOverrun() {
     while let slot = map.news.overrun.first {
       map.news.overrun.remove(slot)
-      counters.tupleLinksOverrun &+= 1
+      newsCounters.overruns &+= 1
       if replicas.contains(slot) { map.askSummary(slot, at: present) }
     }
   }
@@ -147,7 +147,7 @@ extension TupleReplica {
       }
       guard count > 0 else { return writer.truncate(to: head) }
       writer.overwrite(at: countAt, with: count)
-      counters.tupleNewsSent &+= UInt64(count)
+      newsCounters.sent &+= UInt64(count)
     }
   }
 
@@ -173,7 +173,7 @@ extension TupleReplica {
     }
     map.news.didTell(slot, of: map.table)
     map.news.didMove(slot)
-    counters.tuplesRead &+= 1
+    newsCounters.read &+= 1
     return (map.table.key(place), map.table.value(place))
   }
 

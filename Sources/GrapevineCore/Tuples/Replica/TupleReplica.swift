@@ -42,6 +42,7 @@ public struct TupleReplica: ~Copyable {
 
   /// Counts since the replica was created; messages count as datagrams.
   public internal(set) var counters = Counters()
+  package internal(set) var newsCounters: NewsCounters = NewsCounters()
 
   /// The number of versions queued for slow links; links that are further behind are repaired by comparison.
   /// A power of two. Chosen here: a second of 65,536 writes; 1.5 MiB when all are used.

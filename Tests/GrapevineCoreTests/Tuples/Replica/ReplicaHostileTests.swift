@@ -109,6 +109,6 @@ struct ReplicaHostileTests {
       }
     }
     #expect(party.replica.tupleCount <= 30_000)
-    #expect(party.replica.counters.tupleNewsReceived > 5_000)
+    #expect(party.replica.newsCounters.received > 5_000)
   }
 }

@@ -243,7 +243,7 @@ extension ReplicaNet {
   /// Copies of tuples sent so far, in any way.
   var copies: Int {
     parties.reduce(0) {
-      $0 + Int($1.replica.counters.tupleNewsSent + $1.replica.counters.tuplesRepaired)
+      $0 + Int($1.replica.newsCounters.sent + $1.replica.counters.tuplesRepaired)
     }
   }
 }

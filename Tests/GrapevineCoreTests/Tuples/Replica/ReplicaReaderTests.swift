@@ -46,7 +46,7 @@ struct ReplicaReaderTests {
     #expect(last == there && there.count == 452)
     // Unchanged tuples were told once. Tuples that changed behind the reader's place, or later, were told twice.
     #expect((452...458).contains(read.count))
-    #expect(net.parties[0].replica.counters.tuplesRead == UInt64(read.count))
+    #expect(net.parties[0].replica.newsCounters.read == UInt64(read.count))
   }
 
   @Test("A reader is not sent its own writes, and receives those of others instead")
@@ -111,7 +111,7 @@ struct ReplicaReaderTests {
     }
     net.run(20)
     #expect(isRefused)
-    #expect(net.parties[0].replica.counters.tupleLinksOverrun >= 1)
+    #expect(net.parties[0].replica.newsCounters.overruns >= 1)
     #expect(Set(net.read(9, at: 0)) == Set((0..<1_000).map { "key/\($0)=\($0)" }))
     #expect(net.read(9, at: 0) == [])
     #expect(net.areEqual())

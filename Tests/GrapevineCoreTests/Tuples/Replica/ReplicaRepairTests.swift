@@ -96,7 +96,7 @@ struct ReplicaRepairTests {
     }
     net.run(100)
     #expect(refused > 10)
-    #expect(net.areEqual() && net.parties[0].replica.counters.tupleLinksOverrun == 0)
+    #expect(net.areEqual() && net.parties[0].replica.newsCounters.overruns == 0)
     // One that takes nothing does for a second at most.
     let stalled = try #require(net.pipes.first { $0.value.from.party == 0 && $0.value.to.party == 1 }?.key)
     net.pipes[stalled]?.isStalled = true
@@ -110,7 +110,7 @@ struct ReplicaRepairTests {
       }
     }
     #expect(net.now.since(start) <= 1_100_000_000)
-    #expect(net.parties[0].replica.counters.tupleLinksOverrun > 0)
+    #expect(net.parties[0].replica.newsCounters.overruns > 0)
     #expect(net.parties[1].replica.tupleCount < 2_000)
     net.pipes[stalled]?.isStalled = false
     net.run(1_500)

@@ -19,7 +19,7 @@ struct ReplicaSpreadTests {
       #expect(net.areEqual())
       #expect(net.parties.allSatisfy { $0.replica.tupleCount == 1_000 })
       #expect(net.copies == 9_000)
-      let received = net.parties.reduce(0) { $0 + $1.replica.counters.tupleNewsReceived }
+      let received = net.parties.reduce(0) { $0 + $1.replica.newsCounters.received }
       #expect(received == 9_000)
       // Comparisons find nothing.
       net.run(30_000)

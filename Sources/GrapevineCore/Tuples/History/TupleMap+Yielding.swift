@@ -1,13 +1,12 @@
-// Yielding: the rule for members and stores of the releases up to 0.3.0, and for replicas. They keep no removed keys.
+// How removals reach a map that has no removed keys to prove them: a replica's map, or one loaded from a store without such keys.
 //
-// One of them that was away for long drops the tuples that a neighbour lacks, if that neighbour was in touch all the time. So does
-// this node, when the neighbour is one of them, or while its own store is from such a release.
+// If that map was offline for long, it yields: it drops the tuples that a neighbour lacks, if the neighbour was connected all the time.
 
 extension TupleMap {
   /// Whether this node was away for so long that its tuples which a neighbour lacks count as removed.
-  func mustYield(to theirs: TupleSummary, on slot: Int, now: Instant) -> Bool {
+  func mustYield(to theirs: TupleSummary, now: Instant) -> Bool {
     // A neighbour that claims to have been in touch in the future has a wrong clock, and proves nothing.
-    (dates.hasReleasedStore || !links[slot].provesRemovals) && clock.accepts(theirs.sharedAt, now)
+    (dates.hasUnprovenStore || isReplica) && clock.accepts(theirs.sharedAt, now)
       && dates.isBehind(theirs)
   }
 
@@ -15,7 +14,7 @@ extension TupleMap {
   ///
   /// After some time without a neighbour that was in touch for longer, it assumes that there is none.
   func isDoubted(_ now: Instant) -> Bool {
-    now < dates.doubtedUntil && (dates.hasReleasedStore || hasReleasedMembers)
+    now < dates.doubtedUntil && (dates.hasUnprovenStore || isReplica)
       && dates.wasAway(until: TupleClock(milliseconds: clock.milliseconds(now)))
   }
 
