@@ -18,12 +18,12 @@ bench-etcd: linux agent-packages  ## Measure: Measure tuples beside etcd (Linux;
 	@Scripts/need python3 python3-grpcio
 	$(if $(ETCD),,@Scripts/unpack .build/etcd etcd-server)
 	$(if $(BUILT),,$(RELEASE) --product grapevine)
-	PYTHONPATH=Tests /usr/bin/python3 -B Laboratory/Benchmarks/tuples/beside_etcd.py $(RELEASE_BIN)/grapevine $(or $(ETCD),.build/etcd/usr/bin/etcd)
+	PYTHONPATH=Tests/EndToEnd /usr/bin/python3 -B Laboratory/Benchmarks/tuples/beside_etcd.py $(RELEASE_BIN)/grapevine $(or $(ETCD),.build/etcd/usr/bin/etcd)
 
 bench-python: linux agent-packages brokers  ## Measure: Measure the Python package beside redis-py (Linux)
 	@Scripts/need python3 python3-redis
 	$(if $(BUILT),,$(RELEASE) --product grapevine)
-	PYTHONPATH=Tests:Python /usr/bin/python3 -B Laboratory/Benchmarks/python/beside_redis.py $(RELEASE_BIN)/grapevine .build/brokers
+	PYTHONPATH=Tests/EndToEnd:Python /usr/bin/python3 -B Laboratory/Benchmarks/python/beside_redis.py $(RELEASE_BIN)/grapevine .build/brokers
 
 BENCH_NETWORKS = $(if $(and $(LINUX),$(filter 0,$(shell id -u)),$(if $(BENCH_ARGUMENTS),,all)),$(MAKE) networks,\
   echo "For the rows on slow, far and lossy links, run 'make networks' on Linux as root." >&2)
@@ -31,13 +31,13 @@ BENCH_NETWORKS = $(if $(and $(LINUX),$(filter 0,$(shell id -u)),$(if $(BENCH_ARG
 networks: linux agent-packages  ## Measure: Measure on slow, far and lossy links, beside TCP (Linux, as root; NETWORK_ARGUMENTS="...")
 	Scripts/need iproute2 python3 gcc
 	$(RELEASE) --product grapevine
-	PYTHONPATH=Tests python3 -B Laboratory/Networks/measure.py $(RELEASE_BIN)/grapevine $(NETWORK_ARGUMENTS)
+	PYTHONPATH=Tests/EndToEnd python3 -B Laboratory/Networks/measure.py $(RELEASE_BIN)/grapevine $(NETWORK_ARGUMENTS)
 
 fleet: linux agent-packages  ## Measure: Start, deploy, partition and kill 100 real agents (Linux, as root; FLEET_ARGUMENTS="...")
 	Scripts/need iproute2 python3
 	$(if $(BUILT),,$(RELEASE) --product grapevine)
 	$(if $(BUILT),,$(RELEASE) --product grapevine-simulate)
-	PYTHONPATH=Tests:Laboratory/Networks python3 -B Laboratory/Fleet/operate.py $(RELEASE_BIN) $(FLEET_ARGUMENTS)
+	PYTHONPATH=Tests/EndToEnd:Laboratory/Networks python3 -B Laboratory/Fleet/operate.py $(RELEASE_BIN) $(FLEET_ARGUMENTS)
 
 # The brokers that `bench` measures fan-out beside. Their packages would start servers, so they are only unpacked.
 brokers:
@@ -51,12 +51,12 @@ brokers:
 limits: linux agent-packages  ## Measure: Measure --rate-limit and urgent messages (Linux, as root)
 	Scripts/need iproute2 python3
 	$(RELEASE) --product grapevine
-	PYTHONPATH=Tests python3 -B Laboratory/Networks/rate_limit.py $(RELEASE_BIN)/grapevine
+	PYTHONPATH=Tests/EndToEnd python3 -B Laboratory/Networks/rate_limit.py $(RELEASE_BIN)/grapevine
 
 compression: agent-packages  ## Measure: Measure --compress
 	Scripts/need python3
 	$(RELEASE) --product grapevine
-	PYTHONPATH=Tests python3 -B Laboratory/Networks/compressed.py $(RELEASE_BIN)/grapevine
+	PYTHONPATH=Tests/EndToEnd python3 -B Laboratory/Networks/compressed.py $(RELEASE_BIN)/grapevine
 
 user-package: toolchain  ## Measure: Measure the builds of a package that depends on this one, and its debug build's speed
 	Scripts/user-package

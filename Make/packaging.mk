@@ -26,7 +26,7 @@ wheel: linux agent-packages  ## Release: Build a wheel and an archive of agent a
 	$(if $(BUILT),,$(RELEASE) --product grapevine-web)
 	Packaging/link $(RELEASE_BIN) .build/portable
 	/usr/bin/python3 -B Packaging/pack.py .build/portable out
-	PYTHONPATH=Tests /usr/bin/python3 -B Packaging/check.py $(WHEEL) $(ARCHIVE)
+	PYTHONPATH=Tests/EndToEnd /usr/bin/python3 -B Packaging/check.py $(WHEEL) $(ARCHIVE)
 
 # A release has these files for each architecture, so their names in out/dist must differ: see .github/workflows/release.yml.
 WHEEL = out/grapevine_agent-$(shell Scripts/version)-*.whl

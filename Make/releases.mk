@@ -12,14 +12,14 @@ release:  ## Release: Tag the commit with its version, once code and changelog a
 api: all-packages released  ## Release: Check that nothing of the previous release's public API is broken
 	Scripts/check-api $(RELEASED)
 
-DOORS := PYTHONPATH=Tests:$(CURDIR)/Python PYTHONDONTWRITEBYTECODE=1 /usr/bin/python3 Tests/Doors
+DOORS := PYTHONPATH=Tests/EndToEnd:$(CURDIR)/Python PYTHONDONTWRITEBYTECODE=1 /usr/bin/python3 Tests/EndToEnd/Doors
 
 upgrade: agent-packages released-agent  ## Release: Replace the previous release's agents one by one, and count what arrives
 	@Scripts/need python3 python3-pytest $(if $(LINUX),iproute2)
 	$(RELEASE) --product grapevine
 	@status=0; \
 	$(DOORS)/upgrades.py $(RELEASED_AGENT) $(RELEASE_BIN)/grapevine || status=1; \
-	/usr/bin/python3 -B -m pytest -q Tests/Python/test_released.py --released=$(RELEASED_AGENT) && exit $$status
+	/usr/bin/python3 -B -m pytest -q Tests/EndToEnd/Python/test_released.py --released=$(RELEASED_AGENT) && exit $$status
 
 released-agent: $(RELEASED_AGENT)
 

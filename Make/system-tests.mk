@@ -5,7 +5,7 @@ DOOR_ARGUMENTS ?=
 # With BUILT=1, `deb` has run before.
 recipes: $(if $(BUILT),,deb) image released-agent  ## Test: Run the manual's recipes from its own text (Debian, as root; ONLY=pattern SYSTEMD=1)
 	@Scripts/need adduser curl iproute2 python3 python3-yaml redis-tools $(if $(SYSTEMD),systemd-container)
-	PYTHONPATH=Tests /usr/bin/python3 -B Tests/Recipes/run.py out $(RELEASED_AGENT) '$(ONLY)'
+	PYTHONPATH=Tests/EndToEnd /usr/bin/python3 -B Tests/EndToEnd/Recipes/run.py out $(RELEASED_AGENT) '$(ONLY)'
 
 # Debian lacks Kubernetes, CoreDNS, Compose 2 and a recent runc, and its Prometheus cannot discover pods.
 # Its other packages would start servers, so they are only unpacked.
@@ -16,7 +16,7 @@ CONTAINER_DEBIAN := containerd containernetworking-plugins docker.io etcd-server
   iptables libip4tc2 libip6tc2 libxtables12 libnetfilter-conntrack3 libnfnetlink0 libnftnl11 libmnl0
 
 containers: container-tools image  ## Test: Follow the manual under a real kubelet and Docker engine (Debian, as root, with micromamba and cgroup v1; ONLY=pattern)
-	PYTHONPATH=Tests /usr/bin/python3 -B Tests/Containers/run.py $(CONTAINER_TOOLS) $(IMAGE) '$(ONLY)'
+	PYTHONPATH=Tests/EndToEnd /usr/bin/python3 -B Tests/EndToEnd/Containers/run.py $(CONTAINER_TOOLS) $(IMAGE) '$(ONLY)'
 
 container-tools: linux $(CONTAINER_TOOLS)/conda/installed
 	@Scripts/need iproute2 nftables openssl procps python3 python3-yaml redis-tools skopeo
@@ -41,11 +41,11 @@ tutorial: $(if $(BUILT),,wheel)  ## Test: Run the chat tutorial and the samples 
 	@Scripts/need iproute2 openssl python3 python3-venv redis-tools nodejs node-redis ruby ruby-actioncable ruby-redis
 	@Scripts/unpack .build/go golang-github-gomodule-redigo-dev $$(apt-cache depends golang-go | \
 	  sed -n 's/.*: \(golang-[0-9.]*\)-go$$/\1-go \1-src/p')
-	PYTHONPATH=Tests /usr/bin/python3 -B Tests/Tutorial/run.py $(WHEEL) .build/tutorial
+	PYTHONPATH=Tests/EndToEnd /usr/bin/python3 -B Tests/EndToEnd/Tutorial/run.py $(WHEEL) .build/tutorial
 
 wall: linux agent-packages  ## Test: Show agents getting around a wall that really drops UDP (Linux, as root)
 	Scripts/need iproute2 nftables python3
 	$(RELEASE) --product grapevine
-	PYTHONPATH=Tests python3 -B Laboratory/Networks/udp_wall.py $(RELEASE_BIN)/grapevine
+	PYTHONPATH=Tests/EndToEnd python3 -B Laboratory/Networks/udp_wall.py $(RELEASE_BIN)/grapevine
 
 .PHONY: recipes containers container-tools doors tutorial wall

@@ -1,7 +1,8 @@
 """Runs real agents through a start, a rolling deploy, a lost zone and a mass failure.
 
 Prints a Markdown table. Each agent has a network namespace, a key, a data directory in memory and the
-settings of the packaged service. This needs Linux, root, iproute2, and PYTHONPATH=Tests:Laboratory/Networks.
+settings of the packaged service. This needs Linux, root, iproute2, and
+PYTHONPATH=Tests/EndToEnd:Laboratory/Networks.
 
 Exit codes: 0 all passed, 1 it could not run, 64 usage,
 2 a gap, a missing message, a false failure, or a phase that did not complete.

@@ -1,7 +1,7 @@
 """Measures Grapevine beside Linux TCP on links with a rate, a queue, a delay and losses.
 
 Prints a Markdown table with each row's target. All rows take about 5 minutes. The agents run in network
-namespaces, so this needs Linux, root, iproute2, tun, a C compiler, and Tests in PYTHONPATH.
+namespaces, so this needs Linux, root, iproute2, tun, a C compiler, and Tests/EndToEnd in PYTHONPATH.
 
 Exit codes: 0 all targets are met, 2 some are missed, 1 a measurement could not run, 64 usage.
 """

@@ -1,4 +1,5 @@
-// The Python package, held tuples and admitted groups, against real agents. The tests are in Tests/Python.
+// The Python package, held tuples and admitted groups, against real agents.
+// The tests are in Tests/EndToEnd/Python.
 
 import Foundation
 import TestSupport
@@ -14,7 +15,7 @@ import Testing
 
   /// Each start of pytest costs as much as a short file, so it runs several files.
   private func expectPytestPasses(_ files: [String]) throws {
-    let tests = files.map { Repository.root.appending(path: "Tests/Python/test_\($0).py").path }
+    let tests = files.map { Repository.root.appending(path: "Tests/EndToEnd/Python/test_\($0).py").path }
     let result = try RunningProgram(
       ["-B", "-m", "pytest", "-q", "-rs", "--grapevine=" + RunningProgram.grapevine.path] + tests,
       program: URL(filePath: "/usr/bin/python3")

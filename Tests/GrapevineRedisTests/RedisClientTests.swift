@@ -1,4 +1,4 @@
-// Real agents, real clients and a real Redis. The checks are in Tests/Redis.
+// Real agents, real clients and a real Redis. The checks are in Tests/EndToEnd/Redis.
 
 import Foundation
 import TestSupport
@@ -9,10 +9,10 @@ private let hasClients = ["/usr/bin/redis-cli", "/usr/lib/python3/dist-packages/
 }
 
 private func run(_ check: String) throws {
-  let script = Repository.root.appending(path: "Tests/Redis/run.py").path
+  let script = Repository.root.appending(path: "Tests/EndToEnd/Redis/run.py").path
   let running = try RunningProgram(
     ["-B", script, RunningProgram.grapevine.path, check],
-    environment: ["PYTHONPATH": Repository.root.appending(path: "Tests").path],
+    environment: ["PYTHONPATH": Repository.root.appending(path: "Tests/EndToEnd").path],
     program: URL(filePath: "/usr/bin/python3"))
   let result = running.finish()
   #expect(result.code == 0, "\(result.output)\(result.error)")

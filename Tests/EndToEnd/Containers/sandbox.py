@@ -88,7 +88,7 @@ def run_inside(command: Sequence[str], tools: Path, image: Path) -> int:
     folders: list[Path] = [
         WORK / "bin", tools / "conda/bin", tools / "debian/usr/bin", tools / "debian/usr/sbin"]
     environment: dict[str, str] = {
-        "HOME": str(WORK), "KUBECONFIG": f"{WORK}/kubeconfig", "PYTHONPATH": f"{ROOT}/Tests",
+        "HOME": str(WORK), "KUBECONFIG": f"{WORK}/kubeconfig", "PYTHONPATH": f"{ROOT}/Tests/EndToEnd",
         "LD_LIBRARY_PATH": str(libraries), "XTABLES_LIBDIR": f"{libraries}/xtables",
         "PATH": ":".join([*map(str, folders), "/usr/sbin:/usr/bin:/sbin:/bin"]),
     }

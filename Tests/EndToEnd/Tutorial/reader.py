@@ -116,7 +116,7 @@ class Reader:
         self.variables = {
             "PATH": home / "bin", "HOME": home, "XDG_RUNTIME_DIR": home, "TERM": "xterm", "LANG": "C.UTF-8",
             "PIP_CONFIG_FILE": os.devnull, "PIP_NO_INDEX": "1", "PIP_FIND_LINKS": downloads.as_uri(),
-            "PIP_CONSTRAINT": (ROOT / "Tests/Tutorial/requirements.txt").as_uri(),
+            "PIP_CONSTRAINT": (ROOT / "Tests/EndToEnd/Tutorial/requirements.txt").as_uri(),
             "TMPDIR": home, "PIP_COMPILE": "0", "NODE_PATH": "/usr/share/nodejs",
             "GOROOT": go, "GOPATH": ROOT / ".build/go/usr/share/gocode", "GO111MODULE": "off"}
 

@@ -22,7 +22,7 @@ def test_applications_with_sidecars_hear_each_other_and_survive_a_new_key(cluste
         space.run(first.redis("publish chat hello"))
         until(lambda: "hello" in space.log("subscriber"), "the message arrives")
         # The application runs as another user, who may use tuples but not stop the agent.
-        program: str = (ROOT / "Tests/Containers/use_socket.py").read_text()
+        program: str = (ROOT / "Tests/EndToEnd/Containers/use_socket.py").read_text()
         space.run(first.in_application("python3 -"), input=program)
 
         old: str = space.run("awk '$1 == \"seal\" { print $2 }' keys; rm keys")
@@ -93,7 +93,7 @@ def test_a_frozen_sidecar_is_restarted_but_not_while_it_starts_in_isolation(clus
 def test_a_sidecar_with_a_full_map_fits_its_memory_limit_while_it_is_scraped(cluster: Cluster) -> str:
     with Namespace(cluster) as space, scraping(space) as prometheus:
         pod: Pod = space.deploy_sidecars(2)[0]
-        program: str = (ROOT / "Tests/Containers/fill_agent.py").read_text()
+        program: str = (ROOT / "Tests/EndToEnd/Containers/fill_agent.py").read_text()
         count = int(space.run(pod.in_application("python3 -"), input=program))
         until(lambda: len(prometheus.query(f"grapevine_tuples > {count}")) == 2, "both maps are full")
         peaks: list[int] = []

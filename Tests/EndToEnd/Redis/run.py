@@ -1,6 +1,6 @@
 """Runs one check of `grapevine agent --redis`. `make test-all` runs them all.
 
-Usage: PYTHONPATH=Tests run.py GRAPEVINE CHECK [SEED]
+Usage: PYTHONPATH=Tests/EndToEnd run.py GRAPEVINE CHECK [SEED]
 """
 
 import sys

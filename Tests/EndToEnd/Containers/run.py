@@ -1,6 +1,6 @@
 """Follows the manual's pages about containers from their own text, under a real kubelet and Docker engine.
 
-Usage: PYTHONPATH=Tests run.py TOOLS IMAGE [PATTERN]
+Usage: PYTHONPATH=Tests/EndToEnd run.py TOOLS IMAGE [PATTERN]
 
 TOOLS is the folder that `make containers` fills with programs, and IMAGE is the archive of `make image`.
 Each stage runs in a new sandbox, one stage after the other.

@@ -17,7 +17,7 @@ from replies import PASSWORD
 
 
 def the_first_steps_of_the_manual_work(cluster):
-    page = (Path(__file__).parents[2] / "Docs/redis.md").read_text()
+    page = (Path(__file__).parents[3] / "Docs/redis.md").read_text()
     start, publish = page.split("```\n")[1:4:2]
     ports = {}
     for port in ("7946", "7947", "6379", "6380"):

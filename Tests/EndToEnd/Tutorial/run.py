@@ -1,6 +1,6 @@
 """Runs the chat tutorial and the samples of Docs/redis.md from their own text, with the wheel.
 
-Usage: PYTHONPATH=Tests run.py WHEEL DOWNLOADS
+Usage: PYTHONPATH=Tests/EndToEnd run.py WHEEL DOWNLOADS
 
 The packages of requirements.txt are downloaded first. All else runs in namespaces, where the pages' ports
 are free, no other machine is reachable, and every process ends with this one.

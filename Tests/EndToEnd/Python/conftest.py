@@ -34,7 +34,7 @@ def bed(request, monkeypatch):
         for name, value in {
             "PATH": f"{home}/bin:{os.environ['PATH']}", "TMPDIR": f"{home}/tmp",
             "XDG_RUNTIME_DIR": f"{home}/run",
-            "PYTHONDONTWRITEBYTECODE": "1", "PYTHONPATH": f"{ROOT}/Python:{ROOT}/Tests",
+            "PYTHONDONTWRITEBYTECODE": "1", "PYTHONPATH": f"{ROOT}/Python:{ROOT}/Tests/EndToEnd",
         }.items():
             monkeypatch.setenv(name, value)
         monkeypatch.delenv("GRAPEVINE_AGENT", raising=False)

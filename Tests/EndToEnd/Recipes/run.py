@@ -1,10 +1,10 @@
 """Runs the recipes of the manual from its own text, with the packages and the image that users get.
 
-Usage: PYTHONPATH=Tests run.py OUT RELEASED-AGENT [PATTERN]
+Usage: PYTHONPATH=Tests/EndToEnd run.py OUT RELEASED-AGENT [PATTERN]
 
 Machines are namespaces, so all traffic stays among them, and this machine's system is not changed.
 systemctl.py plays the part of systemd. With SYSTEMD=1, the real systemd runs.
-The recipes for Kubernetes and Docker Compose are in Tests/Containers.
+The recipes for Kubernetes and Docker Compose are in Tests/EndToEnd/Containers.
 """
 
 import os

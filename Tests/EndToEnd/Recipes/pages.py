@@ -6,7 +6,7 @@ from typing import Any
 
 import yaml
 
-ROOT: Path = Path(__file__).resolve().parents[2]
+ROOT: Path = Path(__file__).resolve().parents[3]
 
 
 def section(page: str, heading: str) -> str:

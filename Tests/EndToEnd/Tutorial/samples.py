@@ -1,6 +1,7 @@
 """Runs the samples of Docs/redis.md, in the virtual environment that the tutorial has left.
 
-Tests/Redis runs the page's first steps. Debian lacks Socket.IO for Node, so that sample does not run.
+Tests/EndToEnd/Redis runs the page's first steps.
+Debian lacks Socket.IO for Node, so that sample does not run.
 """
 
 from reader import Page, redis, until

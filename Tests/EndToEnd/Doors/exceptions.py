@@ -46,4 +46,4 @@ EXCEPTIONS: dict[str, str] = {
 
 def table(counts: Counter[str]) -> str:
     lines = [f"{counts[name]:9} {name}" for name in EXCEPTIONS]
-    return "\n".join(["Doors: uses of the oracle's exceptions (Tests/Doors/exceptions.py):", *lines])
+    return "\n".join(["Doors: uses of the oracle's exceptions (Tests/EndToEnd/Doors/exceptions.py):", *lines])

@@ -1,4 +1,6 @@
-"""The test bed for real agents. Its users need `Tests` in PYTHONPATH. Any number of beds can run at once.
+"""The test bed for real agents. Its users need `Tests/EndToEnd` in PYTHONPATH.
+
+Any number of beds can run at once.
 
     with Bed(".build/release/grapevine") as bed:
         far = Network(bed).add_host(up=Direction(delay=50, loss=1))

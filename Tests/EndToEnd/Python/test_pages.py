@@ -7,4 +7,4 @@ from Bed import ROOT
 
 
 def test_the_samples_of_python_run(bed):
-    assert bed.spawn(sys.executable, ROOT / "Tests/Python/page.py").wait(3 * PATIENCE) == 0
+    assert bed.spawn(sys.executable, ROOT / "Tests/EndToEnd/Python/page.py").wait(3 * PATIENCE) == 0
