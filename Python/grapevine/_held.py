@@ -38,7 +38,6 @@ class HeldTuples:
         self._gate: Gate = Gate(link.runner, 1)
         self._ledger: Ledger[_Write] | None = None
         self._process: int = os.getpid()
-        self._has_reports: bool = True
         # The last confirmed values. None for a key that is not written again.
         self._values: dict[str, bytes | None] = {}
         # Their versions, unless a later write has got no answer.
@@ -106,37 +105,20 @@ class HeldTuples:
         ledger: Ledger[_Write] = self._ledger or await self._connect(deadline)
         while self._missing:
             keys: list[str] = [] if self._pending else list(itertools.islice(self._missing, _BATCH))
-            writes: list[_Write] = [write for key in keys if (write := await self._resumption(key, deadline))]
+            writes: list[_Write] = [write for key in keys if (write := self._resumption(key))]
             await self._exchange(ledger, writes, deadline, False)
         return ledger
 
     async def _connect(self, deadline: float) -> Ledger[_Write]:
-        try:
-            connection, self._has_reports = await self._link.open(deadline, "reports"), True
-        except ConnectionError as error:
-            # An agent of 0.7.0 answers with the usage.
-            if "keep-open" not in str(error):
-                raise
-            connection, self._has_reports = await self._link.open(deadline), False
-        self._link.require_keep_open("ephemeral tuples")
-        ledger: Ledger[_Write] = Ledger(connection)
+        ledger: Ledger[_Write] = Ledger(await self._link.open(deadline, "reports"))
         # The reader waits at the gate. If an exception comes first, it closes the connection.
         self._link.runner.spawn(lambda: self._read_reports(ledger))
         self._missing, self._ledger = set(self._values), ledger
         return ledger
 
-    async def _resumption(self, key: str, deadline: float) -> _Write | None:
+    def _resumption(self, key: str) -> _Write | None:
         value, version = self._values[key], self._versions.get(key)
         condition: str = f"resume={version}" if version else "resume"
-        if not self._has_reports:
-            requests: list[bytes] = [protocol.request("tuple-get", key), b"health\n"]
-            found, health = (answer[0] for answer in await self._link.ask(requests, deadline, None))
-            condition = f"if-version={found['version']}" if "version" in found else "if-absent"
-            # A version ends with its writer. That of a fellow holder is the agent's present run.
-            writers: tuple[str, str] = (version or "").rpartition("@")[2], health["member"]
-            is_equal: bool = "ephemeral" in found and protocol.value(found) == value
-            if "version" in found and not (is_equal and found["version"].endswith(writers)):
-                value = None
         if value is None:
             self._end(key, "replaced")
             return None

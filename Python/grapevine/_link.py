@@ -28,8 +28,6 @@ class Link:
         self.runner: Runner = runner
         self.path: str = ""
         self.is_closed: bool = False
-        # Whether the agent knows `keep-open`. An agent of 0.6.0 gets a connection for each request.
-        self.keeps_open: bool = True
         # Called with the cause while the agent is away.
         self.while_away: Callable[[OSError], None] = lambda _: None
         # Whether a read has warned since the agent was last in touch with another member.
@@ -77,10 +75,6 @@ class Link:
         if self.is_closed:
             raise Error("the node is closed", "closed")
 
-    def require_keep_open(self, feature: str) -> None:
-        if not self.keeps_open:
-            raise Error(f"{feature} need an agent of Grapevine 0.7.0 or later: upgrade it", "version")
-
     def warn_if_cut_off(self, last: Line) -> None:
         """Logs the first read of each partition."""
         had_warned, self.has_warned = self.has_warned, bool(last.get("cutOff"))
@@ -91,15 +85,11 @@ class Link:
         """Returns a connection to a ready agent. An agent stays ready until it leaves."""
         connection: Connection = self.connect()
         answer, = await connection.ask([request("keep-open", *options)], deadline)
-        refusal: str = answer[-1].get("error", "")
-        self.keeps_open = not refusal.startswith("unknown request")
-        if refusal and self.keeps_open:
+        if refusal := answer[-1].get("error"):
             raise ConnectionError(refusal)
-        if not self.keeps_open:
-            connection = self.connect()
         if not checked((await connection.ask([b"health\n"], deadline))[0])["ready"]:
             raise ConnectionError("it has not joined its cluster, or is missing tuples")
-        return connection if self.keeps_open else self.connect()
+        return connection
 
     async def retry(self, step: Callable[[], Awaitable[Result]], deadline: float) -> Result:
         """Repeats a step for as long as it raises OSError."""
@@ -135,12 +125,9 @@ class Link:
         async def step() -> None:
             nonlocal pending
             while pending:
-                idle: Connection | None = self._take_idle()
-                connection: Connection = idle or await self.open(deadline)
-                keeps_open: bool = bool(idle) or self.keeps_open
-                batch: list[bytes] = pending if keeps_open else pending[:1]
+                connection: Connection = self._take_idle() or await self.open(deadline)
                 try:
-                    received: list[Answer] = await connection.ask(batch, deadline)
+                    received: list[Answer] = await connection.ask(pending, deadline)
                 except BaseException as error:
                     connection.close()
                     if isinstance(error, NotSent):
@@ -148,14 +135,14 @@ class Link:
                     if is_write:
                         check_unsent(error)
                     raise
-                if keeps_open and len(self._idle) < _SHORT_CALLS:
+                if len(self._idle) < _SHORT_CALLS:
                     self._idle.append(connection)
                 # A leaving agent refuses all further requests, so their order stays.
                 while received and is_premature(received[-1]):
                     cause: str = received.pop()[-1].get("error", "it is not ready")
                 answers.extend(received)
                 pending = pending[len(received):]
-                if len(received) < len(batch):
+                if pending:
                     raise ConnectionError(cause)
 
         try:

@@ -146,8 +146,8 @@ class AsyncNode:
 
     async def questions(self, *, timeout: float | None = TIMEOUT) -> AsyncStream[Question]:
         """Returns the questions of other members. Each goes to one reader at this agent."""
+        # This waits until the agent is ready, which the stream itself does not.
         await self._ask(b"health\n", timeout)
-        self._link.require_keep_open("answers to questions")
         return await self._stream(feeds.Questions(), timeout)
 
     async def answer(self, question: Question, answer: Data, *, timeout: float | None = TIMEOUT) -> bool:

@@ -83,9 +83,6 @@ class AsyncStream(Generic[Event]):
 
     async def _read(self, deadline: float) -> None:
         """Passes the next lines to the feed."""
-        if not self._connection and not self._link.keeps_open and isinstance(self._feed, Watch):
-            # The watch of an agent of 0.6.0 does not report that it is partial.
-            (await self._link.open(deadline)).close()
         if self._is_closed:
             return
         try:
