@@ -212,13 +212,8 @@ class AgentProcess:
                 f"({conflict}): only join, tag, topic and log_level may differ, "
                 "so use the same ones, or stop its processes first", "options")
 
-    def _stored_plan(self) -> Plan | None:
-        """Returns the plan, unless it is left over: the package of 0.8.0 does not remove the file."""
-        plan: Plan | None = self._seat.plan()
-        return plan if plan and not _options.conflict(plan.options, self._options) else None
-
     def _plan(self) -> Plan:
-        return self._stored_plan() or Plan(self._options)
+        return self._seat.plan() or Plan(self._options)
 
     def _planned_program(self, plan: Plan) -> str:
         return plan.program if os.access(plan.program, os.X_OK) else self._program
@@ -251,7 +246,6 @@ class AgentProcess:
 
     def _spawn(self, plan: Plan, directory: str, program: str = "") -> None:
         program = program or self._planned_program(plan)
-        # The field `program` tells this record from one of 0.8.0, whose agent reads no plan.
         record: dict[str, Any] = {
             "options": plan.options, "directory": directory, "time": time(), "program": program}
         self._hold(self._seat.lifeline())

@@ -3,7 +3,7 @@
 NAME.input is a FIFO, and the agent's standard input. Each process keeps it open for writing, so the input
 ends with the last of them, however that one exits. The kernel thus knows whether there are users (writers)
 and an agent (the reader). NAME.json records how the agent was started. With a fixed port, NAME.conf holds
-the plan, and a lock on NAME.lock lets one process at a time apply it. The package of 0.8.0 ignores both.
+the plan, and a lock on NAME.lock lets one process at a time apply it.
 """
 
 import contextlib
@@ -176,7 +176,7 @@ class Claim:
         return self.is_held
 
     def delay_restarts(self) -> bool:
-        """Opens the FIFO as an agent does, so that other processes, also of 0.8.0, start none. In turn."""
+        """Opens the FIFO as an agent does, so that other processes start none. In turn."""
         self._reader = _open(self._seat.input, "r", os.O_RDONLY)
         return True
 

@@ -3,7 +3,7 @@
 The newest call stores its options as the plan. Any process then makes the agent match the plan, one process
 at a time. SIGHUP applies tags, topics and the log level, and the request `join` contacts new seeds, so no
 connection closes. The agent is replaced only for a higher version, or if it does not confirm a reload.
-Every restart uses the plan. A process of 0.8.0 knows no plan, so its restart is corrected afterwards.
+Every restart uses the plan.
 """
 
 import contextlib
@@ -24,7 +24,7 @@ from ._options import Options
 from ._plan import Plan, command_line
 from ._process import AgentProcess, ask_once
 from ._protocol import Answer, Error, Line, Unavailable, request
-from ._relay import leave, local_address, relay
+from ._relay import local_address, relay
 from ._runner import Runner, deadline_after, wait_until
 from ._seat import Claim, namespace
 
@@ -32,6 +32,8 @@ from ._seat import Claim, namespace
 _TIMEOUT: float = 90
 # Seconds to wait for new seeds, and for other short steps. Chosen here: they need milliseconds.
 _CHANGE_TIMEOUT: float = 2
+# Older agents confirm no reload, and lose their last writes when they are replaced.
+_OLDEST_VERSION: tuple[int, ...] = (0, 9, 0)
 
 
 class SharedAgent(AgentProcess):
@@ -73,9 +75,9 @@ class SharedAgent(AgentProcess):
     def remember(self, info: Answer) -> None:
         super().remember(info)
         with contextlib.suppress(PermissionError):
-            record, plan = self._seat.read(), self._stored_plan()
+            record, plan = self._seat.read(), self._seat.plan()
             if plan and record and not self._is_updating and self._attempted != (info[-1]["member"], plan):
-                if "program" not in record or _options.difference(record["options"], plan.options):
+                if _options.difference(record["options"], plan.options):
                     self._attempted = info[-1]["member"], plan
                     self._begin_update(self._planned_program(plan))
 
@@ -132,7 +134,7 @@ class SharedAgent(AgentProcess):
 
     def _propose(self) -> bool:
         running: Plan = Plan(self._seat.read().get("options", self._options))
-        self._earlier = self._stored_plan() or running
+        self._earlier = self._seat.plan() or running
         self._seat.write_plan(self._earlier._replace(options=self._options))
         return True
 
@@ -190,6 +192,10 @@ class SharedAgent(AgentProcess):
     async def _apply(self, program: str, version: tuple[int, ...], info: Answer, claim: Claim) -> None:
         record, plan = await self._record(deadline_after(_TIMEOUT)), self._plan()
         running: tuple[int, ...] = _parse_version(info[-1]["version"])
+        if running < _OLDEST_VERSION:
+            raise Error(
+                f"it runs {info[-1]['version']}, which is too old to be changed while it is in use: "
+                "stop all processes that share it, and then start them again")
         is_usable: bool = version >= running and plan.refused != _identity(program)
         await self._meet(set(plan.options.get("join", [])) - set(record["options"].get("join", [])))
         needs_restart: bool = (
@@ -198,10 +204,10 @@ class SharedAgent(AgentProcess):
         if not needs_restart:
             await self._record_options(record, plan.options)
         if needs_restart or is_usable and version > running:
-            fallback: str = record.get("program") or _program_of(record) or self._planned_program(plan)
+            fallback: str = record.get("program") or self._planned_program(plan)
             await self._replace(program if is_usable else fallback, fallback, claim)
         elif is_usable and plan.program != program:
-            # A deploy may delete the directory of the earlier release.
+            # A deploy may delete the directory of the command that the plan names.
             await self._amend(program=program)
 
     async def _await_agent(self, needs_ready: bool) -> Answer | None:
@@ -245,10 +251,8 @@ class SharedAgent(AgentProcess):
                 os.kill(before["process"], signal.SIGHUP)
             return True
 
-        # Agent 0.8.0 confirms no reload.
-        is_supported: bool = "program" in record and "reloads" in before
         is_reachable: bool = record.get("namespace") == namespace("pid")
-        if not is_supported or not is_reachable or _differ(record["options"], plan.options, has_file=True):
+        if not is_reachable or _differ(record["options"], plan.options, has_file=True):
             return False
         deadline: float = deadline_after(_TIMEOUT)
         await self._repeat(step, self._runner, deadline)
@@ -284,15 +288,12 @@ class SharedAgent(AgentProcess):
             AgentProcess.remember(self, info)
             contacts: list[str] = self._return
             if "data" not in info[-1] or not info[-1]["neighbours"]:
-                helper_path, helper = await stack.enter_async_context(
+                helper = await stack.enter_async_context(
                     relay(program, options, directory, info[-1], self._runner, self._is_insecure))
                 contacts = [f"--join={local_address(helper)}", *contacts]
             await self._repeat(claim.delay_restarts, self._runner, deadline_after(_TIMEOUT))
             with contextlib.suppress(OSError):
-                if "data" in info[-1]:
-                    await ask_once(self._runner, self.path, b"leave\n", deadline_after(_TIMEOUT))
-                else:
-                    await leave(self.path, info[-1], helper_path, self._runner, deadline_after(_TIMEOUT))
+                await ask_once(self._runner, self.path, b"leave\n", deadline_after(_TIMEOUT))
             try:
                 await self._succeed(program, contacts, claim)
                 await self._amend(program=program)
@@ -336,13 +337,6 @@ def _parse_version(text: str, prefix: str = "") -> tuple[int, ...]:
 def _identity(program: str) -> str:
     """Returns a text that changes when the command is installed again."""
     return f"{program} {os.stat(program).st_ctime_ns if os.path.exists(program) else 0}"
-
-
-def _program_of(record: dict[str, Any]) -> str:
-    """Returns the command of an agent that 0.8.0 has started, unless it was deleted (proc(5))."""
-    path: str = f"/proc/{record.get('pid')}/exe"
-    is_known: bool = record.get("namespace") == namespace("pid") and os.path.exists(os.path.realpath(path))
-    return os.path.realpath(path) if is_known else ""
 
 
 def _differ(before: Options, after: Options, has_file: bool) -> bool:

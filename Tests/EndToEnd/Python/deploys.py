@@ -12,7 +12,7 @@ from agents import PATIENCE, PythonBed, until
 from Bed import ROOT
 from test_sharing import info
 
-# It uses only the public calls of 0.8.0.
+# It uses only the public calls of the previous release.
 PROGRAM: str = """
     import json, threading
     node = grapevine.start(**json.loads(sys.argv[1]), timeout=None)

@@ -18,11 +18,7 @@ from test_sharing import info
 
 import grapevine
 import grapevine.aio
-from grapevine import _relay
-from grapevine._blocking import BlockingRunner, finish
-from grapevine._connection import Connection
 from grapevine._process import AgentProcess
-from grapevine._runner import deadline_after
 
 
 @pytest.fixture
@@ -221,7 +217,7 @@ def test_seeds_with_which_the_agent_cannot_start_are_withdrawn(bed: PythonBed, a
     until(once_served(lambda: info(worker.path).get("ready")))
 
 
-@pytest.mark.parametrize("kind", ["lone", "data", "secured", "cluster"])
+@pytest.mark.parametrize("kind", ["lone", "data", "secured", "cluster", "cluster-without-data"])
 def test_an_upgrade_keeps_every_tuple(bed: PythonBed, address: str, kind: str) -> None:
     options: dict[str, Any] = {"bind": address, "name": "shared"}
     if kind in ("data", "cluster"):
@@ -233,45 +229,28 @@ def test_an_upgrade_keeps_every_tuple(bed: PythonBed, address: str, kind: str) -
         (bed.home / "conf").write_text('cluster = "my shop"\n--identity identity\nvalue-limit 100\n')
         options |= {"keys": "keys", "config": "conf"}
     worker = Worker(bed, **options)
-    if kind == "cluster":
-        bed.agent()
+    if has_peer := kind.startswith("cluster"):
+        bed.agent(*["--join", address] * ("data" not in options))
     if "join" in options:
         seed.stop()
     before: dict[str, Any] = info(worker.path)
     with grapevine.start(**options, program=next_version(bed), timeout=None) as node:
         assert info(node.path)["process"] != before["process"]
         check_tuples(node, worker)
-        until(lambda: len(node.members()) == 1 + (kind == "cluster"))
+        until(lambda: len(node.members()) == 1 + has_peer)
         assert info(node.path)["counts"]["left"] <= ("join" in options) and not info(node.path)["cutOff"]
     worker.stop()
 
 
-def test_last_writes_that_have_missed_the_relay_still_take_effect(
-    bed: PythonBed, monkeypatch: pytest.MonkeyPatch
+def test_an_agent_that_is_too_old_stays_unchanged_and_the_log_names_the_remedy(
+    address: str, caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(_relay, "_IN_TRANSIT", 10 * PATIENCE)
-    old, send = bed.agent(), Connection.send
-    # The three are not connected. The peer stands for a member that has received a value but not its removal.
-    with (
-        grapevine.start(bind=f"{host()}:0") as peer, grapevine.start(bind=f"{host()}:0") as relay,
-        grapevine.connect(old.path) as node,
-    ):
-        def write_before_leave(connection: Connection, data: bytes) -> None:
-            if data == b"leave\n":
-                with node.watch() as changes:
-                    node.remove("removed")
-                    node.put("last", "yes")
-                    until(lambda: changes.next(PATIENCE).key == "last")
-            send(connection, data)
-
-        peer.put("removed", "yes")
-        node.put("removed", "yes")
-        node.put("early", "yes")
-        with patch.object(Connection, "send", write_before_leave):
-            deadline: float = deadline_after(PATIENCE)
-            finish(_relay.leave(old.path, info(old.path), relay.path, BlockingRunner(), deadline))
-        subprocess.run([bed.program, "join", "--agent", peer.path, relay.members()[0].address], check=True)
-        until(lambda: [entry.key for entry in peer.entries()] == ["early", "last"])
+    monkeypatch.setattr("grapevine._shared._OLDEST_VERSION", (99, 0, 0))
+    with grapevine.start(bind=address, tag="v=1") as node:
+        agent: int = info(node.path)["process"]
+        grapevine.start(bind=address, tag="v=2", timeout=None).close()
+        assert "too old" in caplog.text and "stop all processes that share it" in caplog.text
+        assert info(node.path)["process"] == agent and info(node.path)["tags"] == {"v": "1"}
 
 
 def test_an_upgrade_continues_after_its_call_was_cancelled(bed: PythonBed, address: str) -> None:

@@ -20,6 +20,8 @@ import grapevine
 from grapevine._seat import Seat
 
 RECORDED: Path = ROOT / "Tests/Released"
+# The folder with `Bed` and `Python` in the previous release. After 0.9.0, it is Tests/EndToEnd.
+SUITES: str = "Tests"
 # A release's own tests are the programs that were written for its package.
 SAMPLES: list[str] = ["test_pages.py::test_the_samples_of_python_run"]
 PROGRAMS: list[str] = ["test_calls.py", "test_asyncio.py", "test_restarts.py", "test_sharing.py", *SAMPLES]
@@ -32,7 +34,7 @@ class Release(NamedTuple):
 
     def unpack(self, folder: Path) -> None:
         """Writes its package, the tests, and the pages with samples into a folder."""
-        paths: list[str] = ["Python", "Tests/Bed", "Tests/Python", "Docs/python.md", "README.md"]
+        paths: list[str] = ["Python", f"{SUITES}/Bed", f"{SUITES}/Python", "Docs/python.md", "README.md"]
         archive: bytes = subprocess.check_output(
             ["git", "archive", self.program.parent.name, *paths], cwd=ROOT)
         subprocess.run(["tar", "-x"], input=archive, cwd=folder, check=True)
@@ -59,20 +61,21 @@ def test_released_programs_work_with_either_package_and_either_agent(
         (tree := bed.home / f"{package}-package-{agent}-agent").mkdir()
         release.unpack(tree)
         # On a fixed port, the first agent of every test would wait for former members.
-        edit(tree / "Tests/Python/agents.py", "{host()}:7946", "{host()}:0")
+        edit(tree / SUITES / "Python/agents.py", "{host()}:7946", "{host()}:0")
         omitted: list[str] = ["test_the_package_has_the_agents_version"]
         if package == "new":
             shutil.rmtree(tree / "Python")
             (tree / "Python").symlink_to(ROOT / "Python")
             omitted += PRIVATE
             # The changelog's upgrade step for a program that accepts missing replies.
-            edit(tree / "Tests/Python/test_calls.py", 'ask("expired", ', 'ask("expired", partial=True, ')
+            calls: Path = tree / SUITES / "Python/test_calls.py"
+            edit(calls, 'ask("expired", ', 'ask("expired", partial=True, ')
         with (tree / "log").open("w") as log:
             # Its pytest.ini and conftest.py choose the package of that tree.
             runs[tree] = bed.spawn(
                 sys.executable, "-m", "pytest", "-qx", *tests, "-k", f"not ({' or '.join(omitted)})",
                 f"--grapevine={bed.program if agent == 'new' else release.program}",
-                cwd=tree / "Tests/Python", stdout=log, stderr=log)
+                cwd=tree / SUITES / "Python", stdout=log, stderr=log)
     failed: list[Path] = [tree for tree, run in runs.items() if run.wait(10 * PATIENCE) != 0]
     assert not failed, "".join(f"\n{tree.name}:\n{(tree / 'log').read_text()}" for tree in failed)
 
