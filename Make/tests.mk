@@ -80,8 +80,8 @@ check: all-packages lint $(if $(LINUX),test-tools fuzz-short)  ## Test: Lint, bu
 
 # With GRAPEVINE_SLOW_TESTS, the slow simulations run too. Only this build checks the assertions of the core in them.
 plain: all-packages  ## Test: Run plain `swift build` and `swift test`, with the tests that are slow without optimization
-	swift build --scratch-path .build/plain
-	GRAPEVINE_SLOW_TESTS=1 swift test --scratch-path .build/plain
+	Scripts/swift build --scratch-path .build/plain
+	GRAPEVINE_SLOW_TESTS=1 Scripts/swift test --scratch-path .build/plain
 
 # It reads what a target needs from its line of help: "(Linux", "(Debian", "as root", "micromamba", "cgroup v1" or "Chromium".
 check-long:  ## Test: Run every other target of `make help-all` in a copy of the checkout, with new seeds: for hours

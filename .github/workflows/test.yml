@@ -15,9 +15,10 @@ jobs:
       matrix:
         # x86-64 and aarch64 (docs.github.com/en/actions/reference/runners/github-hosted-runners).
         runner: [ubuntu-24.04, ubuntu-24.04-arm]
+        swift: ["6.3", "6.4"]
     runs-on: ${{ matrix.runner }}
     container:
-      image: swift:6.3-bookworm
+      image: swift:${{ matrix.swift }}-bookworm
       # Tests create network, mount, process and user namespaces, which Docker forbids by default. --init reaps the
       # orphans of programs that tests kill.
       options: --privileged --init

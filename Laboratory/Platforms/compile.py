@@ -27,8 +27,8 @@ class Build:
 
     def __init__(self, system: System) -> None:
         described = subprocess.check_output([
-            "swift", "package", "--package-path", ROOT, "--scratch-path", system.folder.parent / "manifest",
-            "describe", "--type", "json"])
+            ROOT / "Scripts/swift", "package", "--package-path", ROOT,
+            "--scratch-path", system.folder.parent / "manifest", "describe", "--type", "json"])
         self.system, self.output = system, system.folder / "modules"
         self.modules: dict[str, Any] = {entry["name"]: entry for entry in json.loads(described)["targets"]}
         self.c_flags: list[str] = []
