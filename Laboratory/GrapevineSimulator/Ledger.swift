@@ -125,7 +125,7 @@ final class Ledger {
     case .event(let node, .lifecycle(.connected)):
       makeRoom(for: node)
       members[node].since = simulation.now
-    case .event(let node, .gap(let origin, let first, let last, _)):
+    case .event(let node, .gap(let origin, let first, let last, _, _)):
       gaps += 1
       makeRoom(for: node)
       members[node].gaps.append((origin, first...max(first, last)))

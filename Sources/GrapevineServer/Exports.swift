@@ -41,7 +41,6 @@
 @_exported import protocol Grapevine.StateStore
 @_exported import class Grapevine.StoredState
 @_exported import protocol Grapevine.StoredValue
-@_exported import struct Grapevine.TopicMessages
 @_exported import struct Grapevine.TopicSubscription
 @_exported import enum Grapevine.TupleAcknowledgement
 @_exported import struct Grapevine.TupleChange

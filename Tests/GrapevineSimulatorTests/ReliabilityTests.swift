@@ -127,7 +127,7 @@ struct HorizonTests {
     simulation.observer = { observation, _ in
       switch observation {
       case .delivery(let node, _, let sequence, _, _): accounts[node].deliveries[sequence, default: 0] += 1
-      case .event(let node, .gap(_, let first, let last, let missing)):
+      case .event(let node, .gap(_, let first, let last, let missing, _)):
         accounts[node].lost += missing
         if first > last || missing > last - first + 1 { accounts[node].areGapsSane = false }
       case .event: break

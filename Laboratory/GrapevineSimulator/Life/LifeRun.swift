@@ -234,7 +234,7 @@ extension LifeRun {
 
   func observe(_ observation: Simulation.Observation) {
     switch observation {
-    case .event(let process, .gap(let origin, let first, let last, _)):
+    case .event(let process, .gap(let origin, let first, let last, _, _)):
       log?("process \(process) gives up \(first) to \(last) of \(origin)")
       if let member = memberOf[process] {
         messages.noteLoss(first...max(first, last), of: origin, at: member)

@@ -257,7 +257,7 @@ extension MessageRun {
     case .lifecycle(.connected):
       log?("member \(member) is connected")
       members.didConnect(member)
-    case .gap(let origin, let first, let last, let missing):
+    case .gap(let origin, let first, let last, let missing, _):
       log?("member \(member): gap of \(missing) from \(first) to \(last) of \(origin)")
       didLose(first...max(first, last), of: origin, at: member)
     case .orderGap(let origin, let sequence, let other, let missing):

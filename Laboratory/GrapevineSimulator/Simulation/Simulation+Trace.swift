@@ -28,7 +28,8 @@ extension Simulation {
 
   private func mix(_ event: Event) {
     switch event {
-    case .gap(let origin, let first, let last, let missing): mix(all: 1, origin.value, first, last, missing)
+    case .gap(let origin, let first, let last, let missing, _):
+      mix(all: 1, origin.value, first, last, missing)
     case .orderGap(let origin, let sequence, let other, let missing):
       mix(all: 2, origin.value, sequence, other.value, missing)
     case .neighbourUp(let member, _), .neighbourDown(let member, _, _), .member(_, _, let member, _):

@@ -36,6 +36,11 @@ extension Array: MessageContent where Element == UInt8 {
   public func encodedMessage() -> EncodedMessage { EncodedMessage(self) }
 }
 
+extension Payload: MessageContent {
+  /// The bytes as they are.
+  public func encodedMessage() -> EncodedMessage { EncodedMessage(Array(self)) }
+}
+
 extension String: MessageContent {
   /// The text as UTF-8.
   @inlinable

@@ -7,7 +7,7 @@
 import Synchronization
 
 /// Identifies the types that enclose a message type and its generic arguments, without modules.
-struct TypeScope: Equatable, Sendable {
+struct TypeScope: Hashable, Sendable {
   /// The number of the CBOR tag; 0 for `unspecified`.
   private let number: UInt64
 

@@ -16,35 +16,7 @@ extension GossipNode {
   /// try await node.join()
   /// for await message in audit { print(message.sender, message.text) }
   /// ```
-  public nonisolated var allMessages: AllMessages {
-    AllMessages(reading: ClaimedReading(client.inbox, Claim()))
-  }
-
-  /// Copies of all messages that a node delivers, in delivery order.
-  ///
-  /// If you fall 4,096 messages behind, the node waits for you, as it does for a reader of
-  /// ``GossipNode/messages``. If you read nothing for 4 s, it stops waiting, and queues up to 32 MiB.
-  public struct AllMessages: AsyncSequence, Sendable {
-    /// A message that owns a copy of its payload.
-    public typealias Element = TopicMessages.Element
-
-    let reading: ClaimedReading
-
-    /// Creates an iterator. Two iterators of one sequence share its elements.
-    public func makeAsyncIterator() -> Iterator { Iterator(reading: reading) }
-
-    /// Waits for messages.
-    public struct Iterator: AsyncIteratorProtocol {
-      let reading: ClaimedReading
-
-      /// Returns the next message; nil at the end of the sequence or when the task is cancelled.
-      public mutating func next() async -> Element? { await next(isolation: #isolation) }
-
-      /// Returns the next message; nil at the end of the sequence or when the task is cancelled.
-      public mutating func next(isolation: isolated (any Actor)?) async -> Element? {
-        if let message = reading.queue.take() { return Element(message) }
-        return await reading.queue.next().map(Element.init)
-      }
-    }
+  public nonisolated var allMessages: TopicSubscription {
+    TopicSubscription(scope: SubscriptionScope(Claim(), on: self, subscribes: false))
   }
 }

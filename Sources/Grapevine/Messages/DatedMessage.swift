@@ -6,7 +6,7 @@ import GrapevineTransport
 /// A broadcast message that records when it was sent.
 ///
 /// The time does not depend on synchronised clocks, because each member that forwards a message reports how
-/// long it held the message. Time spent at members whose version does not report it is treated as zero.
+/// long it held the message.
 public protocol DatedMessage {
   /// When the message was sent, in coarse units; see `sentAt`.
   var sentTime: CoarseTime { get }

@@ -14,6 +14,8 @@ final class Inbox: Sendable {
     var lossReaders: [ObjectIdentifier: ClaimQueue] = [:]
     /// Unread messages of readers that ended; the next reader of the same tag or topic receives them.
     var left: [ClaimQueue] = []
+    /// Claims without a reader that still catch their topic until its subscription has ended. The next reader continues them.
+    var retiring: [Claim: ClaimQueue] = [:]
     var isFinished = false
     /// Whether a message has gone to several readers.
     var hasShared: Bool = false
@@ -302,6 +304,11 @@ extension Inbox {
   func subscribe(_ claim: Claim, handler: (@Sendable (Message) -> Void)? = nil) -> ClaimQueue {
     defer { totals.wakeNode() }
     return state.withLock { state in
+      if let queue = state.retiring.removeValue(forKey: claim) {
+        queue.holders += 1
+        queue.setRead(true)
+        return queue
+      }
       let left: Int? = state.left.firstIndex { $0.claim == claim && !claim.isForAll }
       let queue: ClaimQueue =
         left.map { state.left.remove(at: $0) }
@@ -311,6 +318,7 @@ extension Inbox {
       }
       moveUnread(to: queue, &state)
       state.claims.insert(queue)
+      queue.holders = 1
       state.hadClaims = true
       if claim.includesLosses { state.lossReaders[ObjectIdentifier(queue)] = queue }
       publishCounts(of: state.claims)
@@ -332,10 +340,21 @@ extension Inbox {
     }
   }
 
+  /// Stops waiting for the reader of a claim that is about to end.
+  func retire(_ queue: ClaimQueue) {
+    state.withLock { state in
+      queue.setRead(false)
+      if !queue.claim.isScoped { state.retiring[queue.claim] = queue }
+    }
+  }
+
   /// Ends a claim. Its unread messages wait for the next reader of the same tag or topic, unless it is scoped.
   func unsubscribe(_ queue: ClaimQueue) {
     defer { totals.wakeNode() }
     state.withLock { state in
+      queue.holders -= 1
+      guard queue.holders == 0 else { return }
+      if state.retiring[queue.claim] === queue { state.retiring[queue.claim] = nil }
       state.claims.remove(queue)
       state.lossReaders[ObjectIdentifier(queue)] = nil
       publishCounts(of: state.claims)
@@ -374,7 +393,6 @@ extension DeliveryBatch {
 }
 
 /// A reader's claim on the messages of a tag or a topic, for as long as it lives.
-@usableFromInline
 final class ClaimedReading: Sendable {
   let queue: ClaimQueue
   let inbox: Inbox

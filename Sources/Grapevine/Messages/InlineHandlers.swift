@@ -20,18 +20,12 @@ extension GossipNode {
   public func handleMessagesInline(topic: String = "", _ handler: @escaping @Sendable (Message) -> Void)
     async throws(TopicError)
   {
-    let bytes: [UInt8] = Array(topic.utf8)
-    if !topic.isEmpty {
-      try bytes.withRawBytes { topic throws(TopicError) in
-        try client.driver.node.retainTopic(topic, isPrefix: false)
-      }
-      client.driver.didSubscribe(to: bytes)
-    }
-    let reading: ClaimedReading = ClaimedReading(
-      client.inbox, Claim(topic: bytes, isScoped: true), handler: handler)
+    let claim: Claim = Claim(topic: Array(topic.utf8), isScoped: true)
+    if !topic.isEmpty { try client.driver.retainTopic(of: claim) }
+    let reading: ClaimedReading = ClaimedReading(client.inbox, claim, handler: handler)
     // The queue stays empty, and ends with the node.
     _ = await reading.queue.next()
-    if !topic.isEmpty { bytes.withRawBytes { client.driver.node.releaseTopic($0, isPrefix: false) } }
+    if !topic.isEmpty { client.driver.releaseTopic(of: claim) }
     withExtendedLifetime(reading) {}
   }
 }

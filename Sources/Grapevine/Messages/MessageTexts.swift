@@ -15,13 +15,6 @@ extension TypedMessages.Element: CustomStringConvertible {
   public var description: String { "\(value)" }
 }
 
-extension TopicMessages.Element: CustomStringConvertible {
-  /// The payload as text. Invalid UTF-8 is replaced with U+FFFD.
-  public var text: String { String(decoding: payload, as: UTF8.self) }
-  /// The payload as text.
-  public var description: String { text }
-}
-
 extension DirectMessage: CustomStringConvertible {
   /// The payload as text.
   public var description: String { text }

@@ -74,35 +74,36 @@ public struct TypedMessages<Value: GossipMessage>: AsyncSequence, Sendable {
     public let traits: DeliveryTraits
 
     @inlinable
-    init(_ value: Value, of raw: TopicMessages.Element) {
-      (sender, sequence, sentTime, traits) = (
-        raw.sender, raw.sequence, raw.sentTime, raw.traits.union(.tagged)
-      )
+    init(_ value: Value, of raw: Message) {
+      (sender, sequence, sentTime, traits) = (raw.sender, raw.sequence, raw.sentTime, raw.traits)
       self.value = value
     }
   }
 
   let inbox: Inbox
-  /// The topic of the messages; nil for those of any topic and of none.
-  var topic: String?
-  var subscription: LoopTopic?
+  /// The subscription of a sequence over a topic.
+  private var scope: SubscriptionScope?
+
+  init(inbox: Inbox) { self.inbox = inbox }
+
+  init(topic: String, of node: GossipNode, subscribes: Bool) {
+    inbox = node.client.inbox
+    scope = SubscriptionScope(Self.claim(topic: Array(topic.utf8)), on: node, subscribes: subscribes)
+  }
+
+  private static func claim(topic: [UInt8]?) -> Claim {
+    let label: TypeLabel = TypeLabel.of(Value.self)
+    return Claim(tag: label.tag, scope: label.scope, topic: topic)
+  }
 
   /// Creates an iterator. From now on, the node queues messages of this type for it.
-  public func makeAsyncIterator() -> Iterator { Iterator(inbox, topic, subscription?.subscribe()) }
+  public func makeAsyncIterator() -> Iterator {
+    Iterator(loop: scope?.beginLoop() ?? MessageLoop(ClaimedReading(inbox, Self.claim(topic: nil))))
+  }
 
   /// Waits for messages, and decodes them in the caller's task.
   public struct Iterator: AsyncIteratorProtocol {
-    @usableFromInline let reading: ClaimedReading
-    @usableFromInline var unconfirmed: LoopSubscription?
-    /// Keeps a scoped subscription until the loop exits.
-    private let subscription: LoopSubscription?
-
-    init(_ inbox: Inbox, _ topic: String?, _ subscription: LoopSubscription?) {
-      (unconfirmed, self.subscription) = (subscription, subscription)
-      let label: TypeLabel = TypeLabel.of(Value.self)
-      reading = ClaimedReading(
-        inbox, Claim(tag: label.tag, scope: label.scope, topic: topic.map { Array($0.utf8) }))
-    }
+    @usableFromInline let loop: MessageLoop
 
     /// Returns the next message; nil at the end of the sequence or when the task is cancelled.
     @inlinable
@@ -113,10 +114,6 @@ public struct TypedMessages<Value: GossipMessage>: AsyncSequence, Sendable {
     /// Returns the next message; nil at the end of the sequence or when the task is cancelled.
     @inlinable
     public mutating func next(isolation: isolated (any Actor)?) async -> Element? {
-      if let subscription = unconfirmed {
-        guard await subscription.confirm() else { return nil }
-        unconfirmed = nil
-      }
       if let message = takeMessage() { return message }
       return await nextMessage()
     }
@@ -124,7 +121,7 @@ public struct TypedMessages<Value: GossipMessage>: AsyncSequence, Sendable {
     /// Returns the oldest message without waiting.
     @inlinable
     func takeMessage() -> Element? {
-      while let raw = reading.takeMessage() {
+      while let raw = loop.queue.take() {
         if let message = decode(raw) { return message }
       }
       return nil
@@ -132,36 +129,37 @@ public struct TypedMessages<Value: GossipMessage>: AsyncSequence, Sendable {
 
     @usableFromInline
     nonisolated(nonsending) func nextMessage() async -> Element? {
-      while let raw = await reading.nextMessage() {
+      while let raw = await loop.queue.next() {
         if let message = decode(raw) { return message }
       }
       return nil
     }
 
     @inlinable
-    func decode(_ raw: TopicMessages.Element) -> Element? {
-      reading.value(Value.self, of: raw).map { Element($0, of: raw) }
+    func decode(_ raw: Message) -> Element? {
+      loop.value(Value.self, of: raw).map { Element($0, of: raw) }
     }
   }
 }
 
-extension ClaimedReading {
+extension MessageLoop {
+  /// Decodes a message whose tag the claim has compared, or reports why it cannot.
   @usableFromInline
-  func value<Value: GossipMessage>(_ type: Value.Type, of raw: TopicMessages.Element) -> Value? {
-    inbox.decode(type, tagged: raw.payload, from: raw.sender)
+  func value<Value: GossipMessage>(_: Value.Type, of raw: Message) -> Value? {
+    raw.payload.withUnsafeBytes { reading.inbox.decode(Value.self, tagged: $0, from: raw.sender) }
   }
 }
 
 extension Inbox {
   /// Decodes a message whose tag the caller has compared, or reports why it cannot.
-  func decode<Value: Decodable>(_: Value.Type, tagged bytes: [UInt8], from sender: MemberID) -> Value? {
+  func decode<Value: Decodable>(_: Value.Type, tagged bytes: UnsafeRawBufferPointer, from sender: MemberID)
+    -> Value?
+  {
     do {
-      return try bytes.withUnsafeBytes {
-        try BinaryCoding.decode(
-          Value.self, from: UnsafeRawBufferPointer(rebasing: $0.dropFirst(1 + Int($0[0]))), context: coding)
-      }
+      let body = UnsafeRawBufferPointer(rebasing: bytes.dropFirst(1 + Int(bytes[0])))
+      return try BinaryCoding.decode(Value.self, from: body, context: coding)
     } catch {
-      types.didFail(tag: MessageEnvelope.split(bytes)?.tag ?? "", from: sender, error)
+      types.didFail(tag: MessageEnvelope.split(Array(bytes))?.tag ?? "", from: sender, error)
       return nil
     }
   }

@@ -10,8 +10,8 @@ extension GossipNode {
   /// ```
   ///
   /// The subscription lasts as long as the returned sequence, or a loop over it, exists. Each subscription
-  /// receives every message of its topic, and these messages do not appear in ``messages``. An idle
-  /// subscription uses no CPU.
+  /// receives every message of its topic, and these messages do not appear in ``messages``. Several loops over
+  /// one subscription share its messages. An idle subscription uses no CPU.
   ///
   /// Subscribe before the node joins, so that you also receive the messages that the node missed during a
   /// restart.
@@ -40,61 +40,36 @@ extension GossipNode {
 
   /// Subscribes to the topic of a claim, until the result is released.
   func subscriptionScope(_ claim: Claim) throws(TopicError) -> SubscriptionScope {
-    try (claim.topic ?? []).withRawBytes { topic throws(TopicError) in
-      try client.driver.node.retainTopic(topic, isPrefix: claim.isPrefix)
-    }
-    client.driver.didSubscribe(to: claim.topic ?? [], isPrefix: claim.isPrefix)
-    return SubscriptionScope(ClaimedReading(client.inbox, claim), of: self)
-  }
-
-  /// Ends a subscription. Its claim lasts until then, so that no message of its topic reaches `messages`.
-  fileprivate func end(_ reading: ClaimedReading) {
-    let claim: Claim = reading.queue.claim
-    claim.topic?.withRawBytes { client.driver.node.releaseTopic($0, isPrefix: claim.isPrefix) }
+    try client.driver.retainTopic(of: claim)
+    return SubscriptionScope(subscribed: claim, on: self)
   }
 }
 
-/// The messages of one topic, or of all topics with a prefix. To unsubscribe, release this value and its
-/// iterators.
+/// The messages of one topic, of all topics with a prefix, or of ``GossipNode/allMessages``, in delivery order.
+///
+/// To unsubscribe, release this value and its iterators.
 public struct TopicSubscription: AsyncSequence, Sendable {
-  /// A message that owns a copy of its payload.
-  public typealias Element = TopicMessages.Element
+  /// A broadcast message.
+  public typealias Element = Message
 
-  fileprivate let scope: SubscriptionScope
+  let scope: SubscriptionScope
 
-  /// Creates an iterator. Two iterators of one subscription share its messages.
-  public func makeAsyncIterator() -> Iterator { Iterator(scope: scope, reading: scope.reading) }
+  /// Creates an iterator.
+  public func makeAsyncIterator() -> Iterator { Iterator(loop: scope.beginLoop()) }
 
   /// Waits for messages.
   public struct Iterator: AsyncIteratorProtocol {
-    fileprivate let scope: SubscriptionScope
-    @usableFromInline let reading: ClaimedReading
+    @usableFromInline let loop: MessageLoop
 
     /// Returns the next message; nil when the node has left or the task is cancelled.
     @inlinable
-    public mutating func next() async -> Element? { await next(isolation: #isolation) }
+    public mutating func next() async -> Message? { await next(isolation: #isolation) }
 
     /// Returns the next message; nil when the node has left or the task is cancelled.
     @inlinable
-    public mutating func next(isolation: isolated (any Actor)?) async -> Element? {
-      if let message = reading.takeMessage() { return message }
-      return await reading.nextMessage()
+    public mutating func next(isolation: isolated (any Actor)?) async -> Message? {
+      if let message = loop.queue.take() { return message }
+      return await loop.queue.next()
     }
-  }
-}
-
-/// Ends a subscription when it is released. It does not keep the node alive.
-final class SubscriptionScope: Sendable {
-  let reading: ClaimedReading
-  private let node: WeakNode
-
-  init(_ reading: ClaimedReading, of node: GossipNode) {
-    (self.reading, self.node) = (reading, WeakNode(node: node))
-  }
-
-  deinit {
-    reading.queue.setRead(false)
-    guard let node = node.node else { return }
-    Task(executorPreference: node.executor) { [reading] in await node.end(reading) }
   }
 }

@@ -165,9 +165,9 @@ private final class EventQueue: Sendable {
   }
 }
 
-/// One gap for each origin, which spans all that were added.
+/// One gap for each origin, which spans all that were added and has the latest cause.
 private struct MergedGaps {
-  private var gaps: [MemberID: (first: UInt64, last: UInt64, missing: UInt64)] = [:]
+  private var gaps: [MemberID: (first: UInt64, last: UInt64, missing: UInt64, cause: GapCause)] = [:]
   private var origins = FrontQueue<MemberID>()
 
   /// The most origins. Chosen here: twice the default `streamCapacity`, in 3 MiB.
@@ -175,21 +175,23 @@ private struct MergedGaps {
 
   /// Adds an event if it is a gap, and returns whether it did.
   mutating func add(_ event: Event) -> Bool {
-    guard case .gap(let origin, let first, let last, let missing) = event else { return false }
+    guard case .gap(let origin, let first, let last, let missing, let cause) = event else { return false }
     if let known = gaps[origin] {
-      gaps[origin] = (min(known.first, first), max(known.last, last), known.missing &+ missing)
+      gaps[origin] = (min(known.first, first), max(known.last, last), known.missing &+ missing, cause)
       return true
     }
     guard gaps.count < Self.limit else { return false }
-    gaps[origin] = (first, last, missing)
+    gaps[origin] = (first, last, missing, cause)
     origins.append(origin)
     return true
   }
 
-  var all: [Event] { gaps.map { .gap(origin: $0, first: $1.first, last: $1.last, missing: $1.missing) } }
+  var all: [Event] {
+    gaps.map { .gap(origin: $0, first: $1.first, last: $1.last, missing: $1.missing, cause: $1.cause) }
+  }
 
   mutating func popFirst() -> Event? {
     guard let origin = origins.popFirst(), let gap = gaps.removeValue(forKey: origin) else { return nil }
-    return .gap(origin: origin, first: gap.first, last: gap.last, missing: gap.missing)
+    return .gap(origin: origin, first: gap.first, last: gap.last, missing: gap.missing, cause: gap.cause)
   }
 }

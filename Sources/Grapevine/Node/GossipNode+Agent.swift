@@ -109,11 +109,10 @@ extension GossipNode {
     try client.driver.node.setLimits(rules)
   }
 
-  /// See `Node.cause(ofGapFrom:)` and `Node.hasRelayOverflowed`; nil for other events.
-  package func cause(ofGap event: Event) -> (sender: String?, wasEvicted: Bool, isReaderSlow: Bool)? {
-    guard case .gap(let origin, _, _, _) = event else { return nil }
-    let (sender, wasEvicted): (String?, Bool) = client.driver.node.cause(ofGapFrom: origin)
-    return (sender, wasEvicted, client.driver.node.hasRelayOverflowed)
+  /// Returns the name of a gap's sender, who may have ended; nil for other events.
+  package func sender(ofGap event: Event) -> String? {
+    guard case .gap(let origin, _, _, _, _) = event else { return nil }
+    return client.driver.node.name(ofAnyRun: origin)
   }
 
   /// The messages that the node keeps for absent members, and the absence that they cover.

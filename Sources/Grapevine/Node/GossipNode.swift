@@ -22,7 +22,7 @@ import Synchronization
 /// | sequence | with several readers |
 /// |---|---|
 /// | ``messages``, ``directMessages``, ``questions`` | each element goes to one reader, as in a work queue |
-/// | ``allMessages-swift.property``, ``messages(of:)``, ``messages(topic:)``, ``events()``, ``notices`` | each reader receives every element |
+/// | ``allMessages``, ``messages(of:)``, ``messages(topic:)``, ``events()``, ``notices`` | each reader receives every element |
 public actor GossipNode {
   /// A node's counters, for monitoring.
   public struct Statistics: Sendable, Equatable {
@@ -398,7 +398,7 @@ extension GossipNode {
   /// The messages that other members broadcast. The sequence finishes when the node leaves.
   ///
   /// It works like a work queue: if several loops read it, each message goes to one loop. Use
-  /// ``allMessages-swift.property`` if a loop must see every message. A message is considered handled when
+  /// ``allMessages`` if a loop must see every message. A message is considered handled when
   /// your loop requests the next message.
   public nonisolated var messages: Messages { Messages(inbox: client.inbox) }
 

@@ -25,7 +25,7 @@ extension Event: CustomStringConvertible {
     case .joinFailed: "joining failed: no contact let this node in"
     case .versionMismatch(let endpoint):
       "\(endpoint.text) speaks another version of the protocol"
-    case .gap(let origin, let first, let last, let missing):
+    case .gap(let origin, let first, let last, let missing, _):
       "gap: \(missing) messages of \(who(origin)) from \(first) to \(last) are lost"
     case .orderGap(let origin, let sequence, let missing, let missingSequence)
     where origin == missing && sequence == missingSequence:
@@ -53,7 +53,7 @@ extension Event: CustomStringConvertible {
   package var runs: [MemberID] {
     switch self {
     case .neighbourUp(let run, _), .neighbourDown(let run, _, _): [run]
-    case .gap(let origin, _, _, _): [origin]
+    case .gap(let origin, _, _, _, _): [origin]
     case .orderGap(let origin, _, let missing, _): [origin, missing]
     case .member(_, _, let run, _): [run]
     case .lifecycle, .joinFailed, .versionMismatch, .nameConflict: []

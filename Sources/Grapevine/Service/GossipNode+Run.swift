@@ -38,9 +38,6 @@ extension GossipNode {
     }
   }
 
-  /// Leaves the cluster gracefully. This is ``leave()`` under the name that other server libraries use.
-  public func shutdown() async { await leave() }
-
   /// Joins if necessary, and returns when the task is cancelled or the node has left.
   private func serve() async throws {
     try Task.checkCancellation()

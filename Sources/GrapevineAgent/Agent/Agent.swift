@@ -233,7 +233,7 @@ actor Agent {
   /// Returns why the agent exits, including a cause that only this machine or a contact knows.
   private func reason(of error: any Error) async -> String {
     if let exposure = error as? NetworkExposure { return exposure.text(keyOption: "--keys") }
-    guard case JoinError.noContactAnswered(let contacts) = error else {
+    guard case JoinError.noContactAnswered(let contacts, _) = error else {
       return InterfaceAddress.text(of: error)
     }
     if let refusal { return text(of: refusal) }

@@ -170,7 +170,7 @@ enum Report {
       case .versionMismatch(let endpoint):
         object.field("event", "versionMismatch")
         object.field("address", endpoint.text)
-      case .gap(let origin, let first, let last, let missing):
+      case .gap(let origin, let first, let last, let missing, _):
         object.field("event", "gap")
         object.field("sender", origin.description)
         object.field("first", first)

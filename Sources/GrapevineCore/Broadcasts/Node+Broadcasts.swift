@@ -81,12 +81,27 @@ extension Node {
     if now >= broadcasts.recovery.deadline { repair(now: now, into: &effects) }
   }
 
-  /// Returns the name of a gap's sender, and whether a larger budget at the neighbours could have prevented its latest gap.
-  package func cause(ofGapFrom origin: MemberID) -> (sender: String?, wasEvicted: Bool) {
-    let name: String? = membership.member(ofAnyRun: origin.value)?.name
+  /// Returns the name of a run's member, even if the run has ended.
+  package func name(ofAnyRun run: MemberID) -> String? { membership.member(ofAnyRun: run.value)?.name }
+
+  /// Adds the causes to the gap events from an index on.
+  func explainGaps(from start: Int, in effects: inout Effects) {
+    for index in start..<effects.events.count {
+      guard case .gap(let origin, let first, let last, let missing, _) = effects.events[index] else {
+        continue
+      }
+      let cause: GapCause =
+        slowness.relay.hasOverflowed ? .unread : wasEvicted(from: origin) ? .evicted : .unavailable
+      effects.events[index] = .gap(origin: origin, first: first, last: last, missing: missing, cause: cause)
+    }
+  }
+
+  /// Returns whether more retention at the neighbours could have prevented a sender's latest gap.
+  private func wasEvicted(from origin: MemberID) -> Bool {
     guard broadcasts.wasEvicted(from: origin.value),
       let place = broadcasts.streams.place(of: origin.value, .reliable)
-    else { return (name, false) }
+    else { return false }
+    let name: String? = name(ofAnyRun: origin)
     // The successor of a killed sender recalls its numbers and has none of its messages, whatever its budget.
     var hasEmptySuccessor: Bool = false
     for slot in links.up {
@@ -94,10 +109,10 @@ extension Node {
       guard theirs.low > 1, !theirs.isSkipped else { continue }
       guard theirs.low > theirs.floor, peer != origin.value, name != nil,
         membership.member(ofAnyRun: peer)?.name == name
-      else { return (name, true) }
+      else { return true }
       hasEmptySuccessor = true
     }
-    return (name, !hasEmptySuccessor)
+    return !hasEmptySuccessor
   }
 
   /// Requests missing messages. Ordered messages no longer wait for those that are skipped.
@@ -113,6 +128,7 @@ extension Node {
       let first: MessageName = (broadcasts.streams[lost.place].origin, lost.range.lowerBound)
       if !lost.isHistory, !order.ownRuns.isKnown(first) {
         effects.events += gaps
+        explainGaps(from: effects.events.count - gaps.count, in: &effects)
         counters.messagesLost &+= lost.missing
       }
       order.didGiveUp(

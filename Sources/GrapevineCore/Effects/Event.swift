@@ -12,6 +12,16 @@ public enum LinkLoss: UInt8, Sendable {
   case replaced
 }
 
+/// Why messages were lost.
+public enum GapCause: UInt8, Sendable {
+  /// No reachable member has them, for example because their sender crashed, or a large message could not be received.
+  case unavailable
+  /// The neighbours no longer retain them. To cover longer outages, raise `keptBytes` on the other members.
+  case evicted
+  /// This program read its messages too slowly.
+  case unread
+}
+
 /// A change that your program may need to act on, such as a failed member or lost messages.
 ///
 /// ## Topics
@@ -20,6 +30,7 @@ public enum LinkLoss: UInt8, Sendable {
 ///
 /// - ``Lifecycle``
 /// - ``LinkLoss``
+/// - ``GapCause``
 /// - ``RefusalReason``
 public enum Event: Equatable, Sendable {
   /// The lifecycle state changed.
@@ -34,7 +45,7 @@ public enum Event: Equatable, Sendable {
   case versionMismatch(Endpoint)
   /// Messages from `origin` were lost, and can no longer be fetched. Their count is `missing`, and their
   /// sequence numbers lie between `first` and `last`.
-  case gap(origin: MemberID, first: UInt64, last: UInt64, missing: UInt64)
+  case gap(origin: MemberID, first: UInt64, last: UInt64, missing: UInt64, cause: GapCause = .unavailable)
   /// An ordered message was delivered out of order.
   ///
   /// Message `sequence` from `origin` was delivered, although message `missingSequence` from `missing` should

@@ -38,6 +38,6 @@ package struct MissedMessages {
 
   /// The events that report the gaps, in the order in which these began.
   package var events: [Event] {
-    gaps.map { .gap(origin: $0.origin, first: $0.first, last: $0.last, missing: $0.missing) }
+    gaps.map { .gap(origin: $0.origin, first: $0.first, last: $0.last, missing: $0.missing, cause: .unread) }
   }
 }

@@ -22,9 +22,6 @@ extension Node {
     try order.topics.retain(topic, isPrefix: isPrefix)
   }
 
-  /// Returns whether `retainTopic` has subscribed to a topic or its prefix, and `subscribe` has not.
-  package func isOnlyScoped(_ topic: UnsafeRawBufferPointer) -> Bool { order.topics.isOnlyScoped(topic) }
-
   /// Ends a subscription of `retainTopic`.
   package mutating func releaseTopic(_ topic: UnsafeRawBufferPointer, isPrefix: Bool) {
     order.topics.release(topic, isPrefix: isPrefix)

@@ -57,8 +57,6 @@ struct TopicSet: ~Copyable {
     return isWanted
   }
 
-  func isOnlyScoped(_ topic: UnsafeRawBufferPointer) -> Bool { contains(topic) && place(topic) == nil }
-
   func forEachFill(_ body: (TableFill) -> Void) {
     body(TableFill("topics", used: names.count, of: limit, remedy: "unsubscribe, or raise order.topics"))
     body(

@@ -101,11 +101,13 @@ extension Node {
 
   /// Does the due work for large messages, and links again to a member that still keeps one.
   mutating func advanceTransfers(now: Instant, into effects: inout Effects) {
+    let reported: Int = effects.events.count
     transfers.advance(routes, now: now, counters: &counters, into: &effects) {
       broadcasts.outlook(for: membership.status(ofRun: $0))
     } didLose: {
       broadcasts.didLose(from: $0, toEviction: $1)
     }
+    explainGaps(from: reported, in: &effects)
     supplyUnhandledContents(now: now, into: &effects)
     guard lifecycle == .connected, let source = transfers.takeLostSource(routes),
       links.slot(of: source) == nil

@@ -63,7 +63,7 @@ struct SlowRelayTests {
   }
 
   private func lost(at member: Member) -> Int {
-    member.gaps.reduce(0) { if case .gap(_, _, _, let missing) = $1 { $0 + Int(missing) } else { $0 } }
+    member.gaps.reduce(0) { if case .gap(_, _, _, let missing, _) = $1 { $0 + Int(missing) } else { $0 } }
   }
 
   @Test(arguments: [(1_000, 10), (5_000, 20), (60_000, 100)], [MessageOrder.unordered, .fifo])
@@ -140,7 +140,7 @@ struct SlowRelayTests {
     try start { ($0.keptBytes, $0.memoryBudget) = (kept, memory) }
     let count = send(5_000, every: 10, seconds: 20)
     #expect(count > 1_500 && behind.deliveries.count == count && behind.gaps.isEmpty)
-    #expect(relay.node.slowness.relay.usedBytes <= 4 << 20 && relay.node.hasRelayOverflowed)
+    #expect(relay.node.slowness.relay.usedBytes <= 4 << 20 && relay.node.slowness.relay.hasOverflowed)
     speedUp()
     let numbers = relay.deliveries.map(\.sequence)
     #expect(lost(at: relay) > 500 && lost(at: relay) + numbers.count == count)

@@ -321,7 +321,7 @@ struct RecorderTests {
     try reader.start()
     reader.run(60_000)
     let member = try #require(reader.member)
-    let origins = member.gaps.compactMap { if case .gap(let origin, _, _, _) = $0 { origin } else { nil } }
+    let origins = member.gaps.compactMap { if case .gap(let origin, _, _, _, _) = $0 { origin } else { nil } }
     #expect(Set(origins) == [sender.id])
     #expect(member.node.broadcasts.streams.floor(of: messages[2].origin.value) == messages[2].sequence)
   }

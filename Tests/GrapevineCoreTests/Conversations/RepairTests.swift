@@ -100,7 +100,8 @@ struct RepairTests {
     world.run(6_000)
     try broadcastUnheard(100, from: members[0], by: members[1], in: world)
     world.run(10_000)
-    #expect(members[1].gaps == [.gap(origin: members[0].id, first: 1, last: 36, missing: 36)])
+    #expect(
+      members[1].gaps == [.gap(origin: members[0].id, first: 1, last: 36, missing: 36, cause: .evicted)])
     #expect(Set(members[1].texts) == Set((37...100).map(String.init)))
     #expect(members[1].counters.messagesLost == 36)
     try world.broadcast("after", from: members[0])
@@ -155,7 +156,7 @@ struct RepairTests {
     world.isLost = { _ in false }
     world.run(30_000)
     for member in members[1...] {
-      #expect(member.gaps == [.gap(origin: members[0].id, first: 1, last: 36, missing: 36)])
+      #expect(member.gaps == [.gap(origin: members[0].id, first: 1, last: 36, missing: 36, cause: .evicted)])
       #expect(Set(member.texts) == Set((37...100).map(String.init)))
     }
   }

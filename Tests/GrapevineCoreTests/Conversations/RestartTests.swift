@@ -93,7 +93,7 @@ struct RestartTests {
     world.join(restarted, [World.endpoint(1)])
     world.run(10_000)
     var missing: UInt64 = 0
-    for case .gap(let origin, _, _, let count) in restarted.events where origin == members[0].id {
+    for case .gap(let origin, _, _, let count, _) in restarted.events where origin == members[0].id {
       missing += count
     }
     #expect(missing > 0 && missing + UInt64(restarted.deliveries.count) == (wasRead ? 200 : 201))

@@ -85,7 +85,7 @@ struct HostilePeerTests {
     pair.world.run(30_000)
     try pair.expectHonestTraffic("after it went")
     for member in pair.members {
-      for case .gap(let origin, _, _, _) in member.gaps { #expect(origin.value > 3, "\(member.gaps)") }
+      for case .gap(let origin, _, _, _, _) in member.gaps { #expect(origin.value > 3, "\(member.gaps)") }
     }
   }
 

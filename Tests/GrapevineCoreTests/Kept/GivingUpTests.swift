@@ -52,7 +52,8 @@ struct GivingUpTests {
     _ = try start(2, run: 1_000)
     // The successor links, and then has `gapPatience` to offer the message.
     #expect(world.run(7_000) { members[0].gaps.count == 1 && members[2].gaps.count == 1 })
-    expect(members[0].node.cause(ofGapFrom: members[1].id) == ("m2", false))
+    #expect(
+      members[0].gaps.allSatisfy { if case .gap(_, _, _, _, .unavailable) = $0 { true } else { false } })
   }
 
   /// A hundred messages overfill the table of transfers.
@@ -101,7 +102,8 @@ struct GivingUpTests {
     successor.node.recall(taken, memberFor: 60 * World.second, killedFor: nil, now: world.now)
     world.join(successor, [World.endpoint(1)])
     #expect(world.run(10_000) { members[0].gaps.count == 1 })
-    expect(members[0].node.cause(ofGapFrom: members[1].id) == ("m2", false))
+    #expect(
+      members[0].gaps.allSatisfy { if case .gap(_, _, _, _, .unavailable) = $0 { true } else { false } })
   }
 
   /// Kills a reader and cuts the sender off, when only these two have the messages 2 to 4 and the reader has not handled them.

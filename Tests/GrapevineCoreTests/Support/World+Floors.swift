@@ -37,7 +37,7 @@ extension Member {
   /// The messages of a sender that its gaps named.
   func reported(of sender: Member) -> Int {
     gaps.reduce(0) { sum, gap in
-      guard case .gap(sender.id, _, _, let missing) = gap else { return sum }
+      guard case .gap(sender.id, _, _, let missing, _) = gap else { return sum }
       return sum + Int(missing)
     }
   }

@@ -12,7 +12,7 @@ struct KeptMessageTests {
     let inbox = Inbox(byteLimit: 0)
     var missed: MissedMessages?
     let first = inbox.emptyBatch()
-    let kept = Payload(batch: first, bytes: UnsafeRawBufferPointer(start: nil, count: 0))
+    let kept = Payload(owner: first, bytes: UnsafeRawBufferPointer(start: nil, count: 0))
     inbox.deliver(first, missed: &missed)
     for _ in 0..<40 {
       let batch = inbox.emptyBatch()
@@ -33,7 +33,7 @@ struct KeptMessageTests {
     var (missing, least, count): (UInt64, UInt64, Int) = (0, .max, 0)
     for await event in events {
       count += 1
-      guard case .gap(_, let first, _, let some) = event else { continue }
+      guard case .gap(_, let first, _, let some, _) = event else { continue }
       (missing, least) = (missing + some, min(least, first))
     }
     #expect(missing == 3_000 && least == 1 && count == 1_024 + 3)

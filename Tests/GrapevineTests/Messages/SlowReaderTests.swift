@@ -73,9 +73,9 @@ struct ReaderPatienceTests {
     #expect(missed.count == 6)
     #expect(
       missed.events == [
-        .gap(origin: MemberID(1), first: 5, last: 7, missing: 3),
-        .gap(origin: MemberID(2), first: 9, last: 9, missing: 1),
-        .gap(origin: MemberID(1), first: 9, last: 9, missing: 1),
+        .gap(origin: MemberID(1), first: 5, last: 7, missing: 3, cause: .unread),
+        .gap(origin: MemberID(2), first: 9, last: 9, missing: 1, cause: .unread),
+        .gap(origin: MemberID(1), first: 9, last: 9, missing: 1, cause: .unread),
       ])
   }
 }
@@ -122,7 +122,7 @@ struct HeldReaderTests {
     let (receiving, telling) = (
       Task { for await _ in held.messages { received.wrappingAdd(1, ordering: .relaxed) } },
       Task {
-        for await case .gap(_, let first, let last, let missing) in events {
+        for await case .gap(_, let first, let last, let missing, _) in events {
           // Between them, some may have come.
           #expect(missing > 0 && missing <= last - first + 1)
           missed.wrappingAdd(missing, ordering: .relaxed)

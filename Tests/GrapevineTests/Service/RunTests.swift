@@ -30,7 +30,7 @@ struct RunTests {
   @Test func `run returns when another task leaves, also after an earlier join`() async throws {
     let node = try await TestCluster.bootstrapped().founder
     async let running: Void = node.run { try await Task.sleep(for: .seconds(1_000)) }
-    await node.shutdown()
+    await node.leave()
     try await running
     try await node.run()
   }
@@ -90,8 +90,7 @@ struct RunTests {
     let node = try await GossipNode(
       .init(clusterName: "other", joinTimeout: .seconds(3), network: cluster.network))
     let error = try #require(await #expect(throws: JoinError.self) { try await node.join(contact) })
-    #expect(error == .noContactAnswered([contact]) && error.causes.count == 1)
-    #expect(JoinError.noContactAnswered([contact]).causes.isEmpty)
+    #expect(error.causes.count == 1 && error == .noContactAnswered([contact], causes: error.causes))
     #expect("\(error)".contains("\(contact) belongs to a cluster with another name"))
     await #expect(throws: JoinError.noContactAnswered(["[100::]:9"])) { try await node.join("[100::]:9") }
   }

@@ -68,40 +68,41 @@ struct SetupTests {
     #expect(await fifth.next()?.topic == "e")
   }
 
-  @Test func `loops under a prefix use up no topics, and outlive the prefix`() async throws {
+  @Test func `a subscription ends with its sequence, and leaves no message for other loops`() async throws {
     let (node, sender) = try await TestCluster.pair()
-    var rooms: TopicSubscription? = try await node.subscription(prefix: "room/")
-    for number in 0..<1_100 { _ = node.messages(topic: "room/\(number)").makeAsyncIterator() }
-    var room = node.messages(topic: "room/7").makeAsyncIterator()
-    try await node.subscribe("news")
-    _ = rooms.take()
-    let other = Array("room/8".utf8)
-    #expect(
-      await eventually {
-        await !node.withClient { client in other.withRawBytes { client.driver.node.isOnlyScoped($0) } }
-      })
-    try await sender.broadcast("hello", topic: "room/7")
-    #expect(await room.next()?.text == "hello")
+    var plain = node.messages.makeAsyncIterator()
+    var rooms = (0..<1_100).map { node.messages(topic: "room/\($0)") }
+    _ = await node.lifecycle
+    try await sender.broadcast("first", topic: "room/1099")
+    #expect(await rooms[1_099].first { _ in true }?.text == "first")
+    try await sender.broadcast("between loops", topic: "room/1099")
+    #expect(await rooms[1_099].first { _ in true }?.text == "between loops")
+    rooms = []
+    try await sender.broadcast("late", topic: "room/1099")
+    try await sender.broadcast("plain")
+    #expect(await plain.next()?.text == "plain")
+    #expect(await eventually { await node.withClient { !$0.inbox.hasClaims } })
+    try await sender.broadcast("unsubscribed", topic: "room/7")
+    try await sender.broadcast("plain")
+    #expect(await plain.next()?.text == "plain")
   }
 
-  @Test func `the first read does not undo unsubscribe, but a new loop subscribes again`() async throws {
+  @Test func `two loops over one sequence each receive every message`() async throws {
     let (node, sender) = try await TestCluster.pair()
     let news = node.messages(topic: "news")
-    var (first, plain) = (news.makeAsyncIterator(), node.messages.makeAsyncIterator())
-    try await node.subscribe("news")
-    func send(_ text: String) async throws {
-      try await sender.broadcast(text, topic: "news")
-      try await sender.broadcast("sent")
-      #expect(await plain.next()?.text == "sent")
-    }
-    try await send("one")
+    var (first, second) = (news.makeAsyncIterator(), news.makeAsyncIterator())
     await node.unsubscribe("news")
-    #expect(await first.next()?.text == "one")
-    try await send("two")
-    _ = news.makeAsyncIterator()
-    _ = await node.lifecycle
-    try await send("three")
-    #expect(await first.next()?.text == "three")
+    try await sender.broadcast("one", topic: "news")
+    #expect(await [first.next()?.text, second.next()?.text] == ["one", "one"])
+  }
+
+  @Test func `after subscribe, successive loops over a topic miss nothing`() async throws {
+    let (node, sender) = try await TestCluster.pair()
+    try await node.subscribe("jobs")
+    for number in 0..<500 { try await sender.broadcast("\(number)", topic: "jobs") }
+    for number in 0..<500 {
+      try #require(await node.messages(topic: "jobs").first { _ in true }?.text == "\(number)")
+    }
   }
 
   @Test func `a loop over an invalid topic ends with a notice`() async throws {

@@ -42,7 +42,7 @@ struct MessageLabel {
 }
 
 /// Which messages a reader asks for.
-struct Claim: Sendable, Equatable {
+struct Claim: Sendable, Hashable {
   /// Those with this tag; nil for all.
   var tag: [UInt8]?
   /// The enclosing types of the messages with that tag.

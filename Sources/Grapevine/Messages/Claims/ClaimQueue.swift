@@ -36,10 +36,11 @@ final class ClaimTotals: Sendable {
 
 /// The messages of one claim. While it is full and has a reader, the node waits. Once the node has stopped waiting for
 /// a stalled reader, the queue grows until it overflows.
+@usableFromInline
 final class ClaimQueue: Sendable {
   /// The lock guards it, and it keeps nothing of the buffers that it copies from.
   private struct State: ~Copyable, WaitedFor, @unchecked Sendable {
-    var messages: PackedMessages
+    var messages: PackedMessages = PackedMessages()
     var losses: QueuedLosses = QueuedLosses()
     /// They receive whether to look again.
     var waiters: Waiters<Bool> = Waiters()
@@ -62,19 +63,18 @@ final class ClaimQueue: Sendable {
   let handler: (@Sendable (Message) -> Void)?
   /// Where `ClaimIndex` has it. The lock of the inbox guards this.
   nonisolated(unsafe) var listIndex: Int = 0
+  /// The `ClaimedReading`s that use it, guarded by the same lock.
+  nonisolated(unsafe) var holders: Int = 0
   private let totals: ClaimTotals
   /// See `Inbox.byteLimit`.
   private let byteLimit: Int
-  private let state: Mutex<State>
+  private let state: Mutex<State> = Mutex(State())
 
   init(
     _ claim: Claim, totals: ClaimTotals, byteLimit: Int = Inbox.defaultByteLimit,
     handler: (@Sendable (Message) -> Void)? = nil
   ) {
     (self.claim, self.totals, self.byteLimit, self.handler) = (claim, totals, byteLimit, handler)
-    let topic: [UInt8]? = claim.isPrefix || claim.topic?.isEmpty == true ? nil : claim.topic
-    state = Mutex(
-      State(messages: PackedMessages(sharedTopic: topic.map { String(decoding: $0, as: UTF8.self) })))
   }
 
   var count: Int { state.withLock { $0.messages.count } }
@@ -150,7 +150,8 @@ final class ClaimQueue: Sendable {
   var unhandledGaps: [Event] { state.withLock { $0.losses.unhandledGaps } }
 
   /// Removes and returns the oldest message without waiting. A cancelled task receives nil.
-  func take() -> ClaimedMessage? { take { $0.messages.popFirst() } }
+  @usableFromInline
+  func take() -> Message? { take { $0.messages.popFirst() } }
 
   @inline(__always)
   private func take<Element: Sendable>(_ pop: (inout State) -> Element?) -> Element? {
@@ -169,7 +170,8 @@ final class ClaimQueue: Sendable {
   }
 
   /// Waits for the oldest message, and removes it. Returns nil at the end. A cancelled task receives nil and removes nothing.
-  nonisolated(nonsending) func next() async -> ClaimedMessage? {
+  @usableFromInline
+  nonisolated(nonsending) func next() async -> Message? {
     while await waitForElement() { if let message = take() { return message } }
     return nil
   }
@@ -179,7 +181,7 @@ final class ClaimQueue: Sendable {
     repeat {
       let delivery: GossipNode.Delivery? = take { state in
         if let loss = state.losses.popFirst(hasMessages: state.messages.count > 0) { return .loss(loss) }
-        return state.messages.popFirst().map { .message(TopicMessages.Element($0)) }
+        return state.messages.popFirst().map { .message($0) }
       }
       if let delivery { return delivery }
     } while await waitForElement()

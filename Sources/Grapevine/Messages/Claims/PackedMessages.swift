@@ -3,11 +3,13 @@
 import GrapevineCore
 import GrapevineTransport
 
-/// A message for a reader that asked for its tag or topic.
-struct ClaimedMessage: Sendable {
-  var record: DeliveryBuffer.Record
-  var topic: String?
-  var bytes: [UInt8]
+/// The topic and the payload of one message, in a single allocation. The header is the capacity in bytes.
+private final class MessageCopy: ManagedBuffer<Int, UInt8> {
+  static func make(capacity: Int) -> MessageCopy {
+    unsafeDowncast(create(minimumCapacity: capacity) { _ in capacity }, to: MessageCopy.self)
+  }
+
+  var start: UnsafeMutableRawPointer { withUnsafeMutablePointerToElements { UnsafeMutableRawPointer($0) } }
 }
 
 /// A queue of messages. The block holds the topic and the payload of each, as a `DeliveryBuffer` does.
@@ -16,12 +18,10 @@ struct PackedMessages {
   private var block: [UInt8] = []
   /// Where the oldest message is in these two.
   private var head: (record: Int, byte: Int) = (0, 0)
-  /// Long payloads, which are copied only once.
-  private var longs: FrontQueue<[UInt8]> = FrontQueue()
-  /// The last payload. Its memory holds the next one, unless the reader has kept it.
-  private var spare: [UInt8] = []
-  /// The topic of all messages, if they have the same.
-  private let sharedTopic: String?
+  /// Long messages, which are copied only once.
+  private var longs: FrontQueue<MessageCopy> = FrontQueue()
+  /// The last short message. Its memory holds the next one, unless the reader has kept it.
+  private var spare: MessageCopy?
   /// The bytes of all topics and payloads.
   private(set) var weight: Int = 0
 
@@ -29,8 +29,6 @@ struct PackedMessages {
   private static var longest: Int { 4 << 10 }
   /// The capacity that an empty queue keeps. Chosen here: a few datagrams, since a server may have very many queues.
   private static var keptCapacity: Int { 16 << 10 }
-
-  init(sharedTopic: String?) { self.sharedTopic = sharedTopic }
 
   var count: Int { records.count &- head.record }
 
@@ -57,8 +55,12 @@ struct PackedMessages {
       weight += Int(record.topicLength) + Int(record.length)
       if Self.isApart(record) {
         block.append(contentsOf: UnsafeBufferPointer(start: payloads + row.start, count: row.count))
-        block.append(contentsOf: buffer.topic(index))
-        longs.append(Array(buffer.payload(index)))
+        let (topic, payload) = (buffer.topic(index), buffer.payload(index))
+        let copy: MessageCopy = MessageCopy.make(capacity: topic.count + payload.count)
+        UnsafeMutableRawBufferPointer(start: copy.start, count: topic.count).copyMemory(from: topic)
+        UnsafeMutableRawBufferPointer(start: copy.start + topic.count, count: payload.count).copyMemory(
+          from: payload)
+        longs.append(copy)
         row = (0, 0)
       } else {
         if row.count == 0 { row.start = Int(record.offset) - Int(record.topicLength) }
@@ -69,26 +71,28 @@ struct PackedMessages {
   }
 
   @inline(__always)
-  mutating func popFirst() -> ClaimedMessage? {
+  mutating func popFirst() -> Message? {
     guard count > 0 else { return nil }
     let record: DeliveryBuffer.Record = records[head.record]
-    let start: Int = head.byte &+ Int(record.topicLength)
-    let topic: String? = sharedTopic != nil || start == head.byte ? sharedTopic : text(at: head.byte..<start)
-    let end: Int = Self.isApart(record) ? start : start &+ Int(record.length)
-    let bytes: [UInt8] = Self.isApart(record) ? longs.popFirst() ?? [] : copy(start..<end)
-    (head, weight) = ((head.record &+ 1, end), weight &- Int(record.topicLength) &- bytes.count)
+    let length: Int = Int(record.topicLength) &+ Int(record.length)
+    guard let copy = Self.isApart(record) ? longs.popFirst() : popShort(length) else { return nil }
+    (head.record, weight) = (head.record &+ 1, weight &- length)
     if count == 0 { shrink() }
-    return ClaimedMessage(record: record, topic: topic, bytes: bytes)
+    let bytes = UnsafeRawBufferPointer(start: copy.start + Int(record.topicLength), count: Int(record.length))
+    return Message(record, payload: Payload(owner: copy, bytes: bytes))
   }
 
-  private func text(at range: Range<Int>) -> String { String(decoding: block[range], as: UTF8.self) }
-
+  /// Moves the next bytes of the block into a copy.
   @inline(__always)
-  private mutating func copy(_ range: Range<Int>) -> [UInt8] {
-    if spare.count != range.count { spare = [UInt8](repeating: 0, count: range.count) }
-    spare.withUnsafeMutableBytes { spare in
-      block.withUnsafeBytes { spare.copyMemory(from: UnsafeRawBufferPointer(rebasing: $0[range])) }
+  private mutating func popShort(_ length: Int) -> MessageCopy? {
+    if !isKnownUniquelyReferenced(&spare) || spare?.header ?? 0 < length {
+      spare = MessageCopy.make(capacity: length)
     }
+    block.withUnsafeBytes { [spare, start = head.byte] in
+      UnsafeMutableRawBufferPointer(start: spare?.start, count: length)
+        .copyMemory(from: UnsafeRawBufferPointer(rebasing: $0[start..<start &+ length]))
+    }
+    head.byte &+= length
     return spare
   }
 
@@ -96,11 +100,11 @@ struct PackedMessages {
     let capacity: Int = block.capacity + records.capacity * MemoryLayout<DeliveryBuffer.Record>.stride
     records.removeAll(keepingCapacity: capacity <= Self.keptCapacity)
     block.removeAll(keepingCapacity: capacity <= Self.keptCapacity)
-    (head, spare) = ((0, 0), [])
+    (head, spare) = ((0, 0), nil)
   }
 
   /// The ids of the reliable messages.
   var reliable: [MessageID] { records[head.record...].filter { $0.level == .reliable }.map { $0.id } }
 
-  mutating func removeAll() { self = PackedMessages(sharedTopic: sharedTopic) }
+  mutating func removeAll() { self = PackedMessages() }
 }

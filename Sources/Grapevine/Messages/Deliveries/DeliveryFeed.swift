@@ -135,7 +135,7 @@ extension DeliveryFeed {
       report(loss)
     }
     for event in driver.effects.events.dropFirst(read.events) {
-      guard case .gap(let origin, let first, let last, let missing) = event,
+      guard case .gap(let origin, let first, let last, let missing, _) = event,
         !contents.contains(where: { $0.isLost && $0.id == MessageID(origin: origin, sequence: first) })
       else { continue }
       var loss: GossipNode.MessageLoss = GossipNode.MessageLoss(

@@ -19,7 +19,7 @@ extension GossipNode {
   /// ```
   ///
   /// A loss appears before every message that is delivered after the loss was detected. Like
-  /// ``allMessages-swift.property``, the sequence contains copies of the messages without a topic and the
+  /// ``allMessages``, the sequence contains copies of the messages without a topic and the
   /// messages of subscribed topics.
   ///
   /// - Parameter includesOwn: Whether the sequence also contains this node's own broadcasts, as soon as the
@@ -44,8 +44,8 @@ extension GossipNode {
 
   /// A message, or a report of lost messages.
   public enum Delivery: Sendable {
-    /// A message that owns a copy of its payload.
-    case message(TopicMessages.Element)
+    /// A broadcast message.
+    case message(Message)
     /// Messages were lost, so any state that you derive from messages may be stale.
     case loss(MessageLoss)
   }

@@ -10,9 +10,6 @@ extension Node {
     slowness.relay.isOpen || slowness.reports.isLeftBehind(identity, now: now)
   }
 
-  /// Whether this node's slow application has caused gaps, and has not caught up since.
-  package var hasRelayOverflowed: Bool { slowness.relay.hasOverflowed }
-
   /// Opens the queue if senders no longer wait for this node, and a healthy neighbour depends on it.
   mutating func checkRelay(now: Instant, into effects: inout Effects) {
     guard !slowness.relay.isOpen, slowness.reports.isLeftBehind(identity, now: now) else {

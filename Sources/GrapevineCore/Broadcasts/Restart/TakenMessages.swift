@@ -21,7 +21,7 @@ package struct Unhandled {
   /// The messages that the gaps name, by origin.
   var gaps: [(origin: MemberID, numbers: ClosedRange<UInt64>)] {
     events.compactMap { event in
-      guard case .gap(let origin, let first, let last, _) = event else { return nil }
+      guard case .gap(let origin, let first, let last, _, _) = event else { return nil }
       return (origin, first...max(first, last))
     }
   }
