@@ -221,7 +221,6 @@ extension AgentFeed {
         take(line, of: &call)
       }
       if !isOpen { pulse.hearEnd(at: WallClock.milliseconds()) }
-      if !isOpen, call.topic == .messages, call.hasBegun { cursor.disconnect() }
       if isOpen { calls[index] = call } else { calls.remove(at: index) }
     } else if let index = lists.firstIndex(where: { $0.connection.descriptor == descriptor }) {
       var lines: [UInt8] = []
@@ -240,7 +239,6 @@ extension AgentFeed {
   private func take(_ line: ArraySlice<UInt8>, of call: inout Call) {
     if call.topic == .messages { cursor.advance(to: line) }
     if call.hasBegun { return tell(line, call.topic) }
-    if call.topic == .messages, !cursor.accept(first: line) { due[.messages] = Instant() }
     guard line.starts(with: #"{"end":true"#.utf8) else {
       if call.topic == .changes { view.list(line) } else { call.lines.append(line) }
       return
@@ -272,7 +270,7 @@ extension AgentFeed {
   }
 
   /// Schedules another request for the list while it lacks the agent. The agent is not listed before it has
-  /// joined, and agents up to 0.6.0 do not report when it is.
+  /// joined.
   private func lookForOwn(_ now: Instant) {
     if !view.hasOwn { due[.members] = now + Self.correction }
   }

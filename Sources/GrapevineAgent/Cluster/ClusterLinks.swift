@@ -11,7 +11,7 @@ import Synchronization
 final class ClusterLinks: Sendable {
   struct State: Sendable {
     var members: [(id: StableID, links: MemberLinks, failures: [MemberFailure])] = []
-    /// Living members that did not respond, such as those of older versions.
+    /// Living members that did not respond, such as nodes without an agent.
     var silent: [StableID] = []
     /// In milliseconds since 1970.
     var time: UInt64 = 0

@@ -31,7 +31,7 @@ struct MemberFailure: Equatable, Sendable {
       member: id, name: name, value["suspected"]?.count, value["failed"]?.count, value["returned"]?.count)
   }
 
-  /// Reads another agent's answer, in which times are ages. Older versions report no failures.
+  /// Reads another agent's answer, in which times are ages.
   static func list(_ answer: JSONValue, now: UInt64) -> [MemberFailure] {
     guard case .array(let list)? = answer["failures"] else { return [] }
     return list.compactMap(MemberFailure.init).map { failure in

@@ -1,7 +1,7 @@
 // Questions between agents, and their answers.
 //
-// An inquiry is a kind and its fields; the answer is JSON, but for `SubscriberCounts`. Nodes without an agent, and agents of commit
-// 1868684, forward inquiries and do not answer.
+// An inquiry is a kind and its fields; the answer is JSON, but for `SubscriberCounts`. Nodes without an agent
+// forward inquiries and do not answer.
 
 import GrapevineControl
 import Grapevine

@@ -14,7 +14,7 @@ extension GossipNode {
     return members.filter { !holders.contains($0.id) }
   }
 
-  /// Returns the living members that answer no inquiry. These include agents of commit 1868684.
+  /// Returns the living members that answer no inquiry.
   func pollForSilentMembers() async throws -> [Member] {
     let others = await members.all.filter { $0.isLiving && $0.run != identity }
     guard !others.isEmpty else { return [] }

@@ -64,7 +64,7 @@ extension ControlRequest {
   /// Refuses arguments that the request has no use for.
   static func check(_ words: [String], of name: String) throws(ControlFailure) {
     guard let first = words.first else { return }
-    throw ControlFailure("\(name) takes no arguments, but got \(quoted(first))")
+    throw ControlFailure("\(name) accepts no arguments, but got \(quoted(first))")
   }
 }
 

@@ -94,8 +94,7 @@ struct Distance: Sendable, Comparable {
 
   private static func reason(_ member: Member) -> String {
     guard member.isLiving else { return "it has \(member.status)" }
-    return
-      "it has announced none yet, so try again in a minute; or it runs with --coordinates off, or an earlier version"
+    return "it has announced none yet, so try again in a minute; or it runs with --coordinates off"
   }
 
   /// Sorts the nearest first, and those of unknown distance last.

@@ -138,8 +138,7 @@ final class KeptTopics: Sendable {
     }
   }
 
-  /// Returns the topics to save, or nil if the file is current. Topics with listeners are first, because 0.8.0
-  /// reads only the first 64.
+  /// Returns the topics to save, or nil if the file is current.
   private func takeChange() -> [[UInt8]]? {
     state.withLock { state in
       state.isSaving = exchange(&state.isChanged, with: false)

@@ -72,7 +72,6 @@ enum InfoText {
     "strategy": "--broadcast is not plumtree",
     "unlinkedMembers": "this agent has no link to some members",
     "unlistedNeighbour": "a neighbour is not in the list of members",
-    "olderNeighbour": "a neighbour runs version 0.7.0 or older",
     "rateLimit": "a rate limit is set",
     "regions": "a neighbour is in another region",
     "slowUplink": "this agent's uplink is too slow for a copy to every member",

@@ -5,15 +5,6 @@ import GrapevinePlatform
 
 /// Receives an agent's lines, and passes them to the output.
 struct ListenClient {
-  /// How a connection has ended.
-  private enum End {
-    /// Nobody reads the output, or the listener is stopping.
-    case unread
-    /// The agent is too old for the request.
-    case refused
-    case disconnected
-  }
-
   /// The timeout for the agent's first response, in milliseconds. Chosen here: a running agent needs far less.
   private static let timeout: Int32 = 10_000
   /// Milliseconds between attempts to reconnect. Chosen here: about as long as an agent needs to start.
@@ -38,13 +29,7 @@ struct ListenClient {
   ///
   /// - Throws: `ControlFailure` when the agent refuses, or has gone away and is not awaited.
   mutating func run() throws(ControlFailure) {
-    while let connection = try connect() {
-      switch try read(connection) {
-      case .unread: return
-      case .refused: continue
-      case .disconnected: try disconnect()
-      }
-    }
+    while let connection = try connect(), try read(connection) { try disconnect() }
   }
 
   private var request: String {
@@ -65,15 +50,13 @@ struct ListenClient {
     }
   }
 
-  private mutating func read(_ connection: ControlConnection) throws(ControlFailure) -> End {
+  /// Reads until the connection ends; returns false if nobody reads the output, or the listener is stopping.
+  private mutating func read(_ connection: ControlConnection) throws(ControlFailure) -> Bool {
     while let line = try connection.next(within: output.hasBegun || isReturning ? nil : Self.timeout) {
-      let isFirst: Bool = !output.hasBegun
-      if isFirst, !cursor.accept(first: line[...]) { return .refused }
-      guard try output.take(line) else { return .unread }
-      if isFirst, cursor.isRefused, !output.reportOldAgent() { return .unread }
+      guard try output.take(line) else { return false }
       cursor.advance(to: line[...])
     }
-    return connection.isUnread ? .unread : .disconnected
+    return !connection.isUnread
   }
 
   private mutating func disconnect() throws(ControlFailure) {
@@ -82,6 +65,5 @@ struct ListenClient {
     if output.hasBegun { ListenOutput.warn(text + ": waiting for it") }
     isReturning = true
     output.disconnect()
-    cursor.disconnect()
   }
 }

@@ -29,19 +29,6 @@ struct ListenOutput {
   /// Notes that the connection has ended, and that another one follows.
   mutating func disconnect() { (hasBegun, isContinuing) = (false, true) }
 
-  /// Reports that the agent is too old to report gaps and to continue from a position.
-  ///
-  /// - Returns: False when the output's reader has closed it.
-  func reportOldAgent() -> Bool {
-    Self.warn("the agent is older than this command, and reports no gaps")
-    guard isContinuing else { return true }
-    var writer: JSONWriter = JSONWriter()
-    MessageLoss(reason: .earlier).write(nil, position: nil, knowsGaps: true, to: &writer)
-    if isJSON { return Standard.write(writer.bytes, to: 1) }
-    if let gap = try? JSONReader.read(writer.bytes.dropLast()) { Self.reportLoss(gap) }
-    return true
-  }
-
   static func warn(_ text: String) { Standard.error("grapevine listen: \(text)\n") }
 
   /// Handles a line.

@@ -70,7 +70,7 @@ package enum ForgetCommand {
     }
   }
 
-  /// Names the members that may not have heard it. Agents of commit 1868684 never do.
+  /// Names the members that may not have heard it.
   private static func warn(of silent: JSONValue?) {
     guard case .array(let names)? = silent, !names.isEmpty else { return }
     let list = names.compactMap(\.text).map(Terminal.printable).joined(separator: ", ")

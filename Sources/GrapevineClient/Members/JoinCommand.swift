@@ -69,9 +69,9 @@ package enum LeaveCommand {
     guard let arguments = try table.parse(list) else { return Standard.output(table.help) }
     return DirectCall("leave", arguments).run(("leave", []), patience: patience) { line, _ in
       let isBroken = line["handedOver"] == .bool(false)
-      // Agents of 0.2.0 send no text.
-      let warning = line["warning"]?.text ?? (isBroken ? LeaveWarning.lackOfMessages : nil)
-      if let warning { Standard.error("grapevine leave: \(Terminal.printable(warning))\n") }
+      if let warning = line["warning"]?.text {
+        Standard.error("grapevine leave: \(Terminal.printable(warning))\n")
+      }
       return (nil, isBroken ? ExitCode.broken : ExitCode.success)
     }
   }

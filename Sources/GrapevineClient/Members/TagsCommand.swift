@@ -49,7 +49,7 @@ package enum TagsCommand {
   private static func request(_ verb: String, _ tags: [String]) throws(UsageError) -> String {
     switch verb {
     case "list" where tags.isEmpty: return "tag-set"
-    case "list": throw table.failure("list takes no arguments")
+    case "list": throw table.failure("list accepts no arguments")
     case "set", "remove":
       guard !tags.isEmpty else { throw table.failure("TAG is missing") }
       if verb == "set" {

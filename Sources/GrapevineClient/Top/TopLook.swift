@@ -95,9 +95,8 @@ struct TopLook {
       let value = rate(path)
       return Fixed.text(value, decimals: before == nil || value >= 100 ? 0 : 1)
     }
-    // Agents of older versions do not count them.
-    let sent = counters["messagesSent"] == nil ? "" : ", \(text("messagesSent")) out"
-    return (before == nil ? "since its start: " : "a second: ") + "messages \(text("deliveries")) in\(sent); "
+    return (before == nil ? "since its start: " : "a second: ")
+      + "messages \(text("deliveries")) in, \(text("messagesSent")) out; "
       + "datagrams \(text("datagramsReceived")) in, \(text("datagramsSent")) out"
   }
 

@@ -32,10 +32,11 @@ struct TupleHolder {
 
   /// Connects, and writes the tuple.
   mutating func acquire() throws(ControlFailure) {
-    let hasReports: Bool = try connect()
-    var request: TupleWrite = write
-    if write.resumes, !hasReports { (request.resumes, request.condition) = (false, try releasedCondition()) }
-    try connection?.send(Array("\(request.putLine)\n".utf8) + value)
+    let found: String = if let path { path } else { try MembersCommand.path(of: agent) }
+    connection = try ControlConnection(path: found, request: "keep-open reports")
+    path = found
+    _ = try answer()
+    try connection?.send(Array("\(write.putLine)\n".utf8) + value)
     do throws(ControlFailure) {
       write.resumed = try answer()[0]["version"]?.text.flatMap { TupleVersion($0) }
       write.resumes = true
@@ -85,34 +86,6 @@ struct TupleHolder {
     }
     poll(&waits, 2, other < 0 || reported != nil ? Self.pause : -1)
     return waits[0].revents != 0
-  }
-
-  /// Returns whether the agent reports ends, which 0.7.0 does not.
-  private mutating func connect() throws(ControlFailure) -> Bool {
-    let found: String = if let path { path } else { try MembersCommand.path(of: agent) }
-    connection = try ControlConnection(path: found, request: "keep-open reports")
-    path = found
-    do throws(ControlFailure) {
-      _ = try answer()
-      return true
-    } catch {
-      guard "\(error)".contains("keep-open takes no arguments") else { throw error }
-    }
-    connection = try ControlConnection(path: found, request: "keep-open", lineLimit: TuplesCommand.lineLimit)
-    _ = try answer()
-    return false
-  }
-
-  /// Stands in for `resume` at an agent of 0.7.0.
-  private func releasedCondition() throws(ControlFailure) -> TupleCondition {
-    try connection?.send(Array("tuple-get \(ControlLine.escaped(write.key.bytes))\n".utf8))
-    let lines: [JSONValue] = try answer()
-    guard lines.last?["ready"] == .bool(true) else { throw ControlFailure("the agent is not ready") }
-    guard let version = lines[0]["version"]?.text.flatMap({ TupleVersion($0) }) else { return .ifAbsent }
-    guard lines[0]["ephemeral"] == .bool(true), TupleRecord(lines[0])?.value == value else {
-      throw HoldEnd.replaced.failure
-    }
-    return .ifVersion(version)
   }
 
   /// Returns the lines of the next answer.

@@ -25,35 +25,17 @@ package struct ListenPosition: Equatable, Sendable, CustomStringConvertible {
 package struct ListenCursor: Sendable {
   /// `now`, `start`, or the latest position.
   private var from: String
-  /// Whether the agent has refused `from=`, as those up to 2a138f97 do.
-  package private(set) var isRefused: Bool = false
 
   private static let field: [UInt8] = Array(#","position":""#.utf8)
-  private static let refusal: [UInt8] = Array(#"it is listen [brief] [topic=NAME]..."}"#.utf8)
 
   package init(from: String) { self.from = from }
 
   /// The words that end the next request.
-  package var words: [String] { isRefused ? [] : ["from=" + from] }
+  package var words: [String] { ["from=" + from] }
 
   /// Notes the position of a line, if it has one. It is the second field.
   package mutating func advance(to line: ArraySlice<UInt8>) {
     guard let start = line.prefix(40).firstRange(of: Self.field)?.upperBound else { return }
     from = String(decoding: line[start...].prefix { $0 != UInt8(ascii: "\"") }, as: UTF8.self)
-  }
-
-  /// Notes the first line of an answer.
-  ///
-  /// - Returns: False when the agent is too old for the request, which the client repeats with the new `words`.
-  package mutating func accept(first line: ArraySlice<UInt8>) -> Bool {
-    guard !isRefused, line.suffix(Self.refusal.count).elementsEqual(Self.refusal) else { return true }
-    isRefused = true
-    return false
-  }
-
-  /// Notes the end of an accepted request. The next one may reach a newer agent, which must see a position of another run.
-  package mutating func disconnect() {
-    if isRefused { from = ListenPosition(run: String(repeating: "0", count: 16), number: 0).description }
-    isRefused = false
   }
 }

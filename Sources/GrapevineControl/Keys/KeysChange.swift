@@ -23,7 +23,7 @@ package enum KeysChange: Equatable, Sendable {
     }
     switch verb {
     case "list":
-      guard what == nil else { throw ControlFailure("list takes no arguments") }
+      guard what == nil else { throw ControlFailure("list accepts no arguments") }
       self = .list
     case "install":
       guard let what, !what.isEmpty else { throw ControlFailure("install needs the name of a key file") }

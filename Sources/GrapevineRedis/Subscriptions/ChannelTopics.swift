@@ -13,7 +13,7 @@ enum ChannelTopics {
   )
 
   private static let shardPrefix: [UInt8] = Array("grapevine.shard.".utf8)
-  /// Agents of 0.5.0 take these topics for shard channels, which no pattern matches.
+  /// Begins like the topic of a shard channel, which no pattern matches.
   private static let wrappedPrefix: [UInt8] = Array("grapevine.shard.grapevine.hash.".utf8)
   private static let headLength: Int = 5
   /// The longest topic.

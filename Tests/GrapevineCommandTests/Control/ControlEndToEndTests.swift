@@ -61,7 +61,7 @@ struct ControlEndToEndTests {
         "unknown request \"tuples\"; allowed are members, watch, tags KEY=VALUE..., health, tuple-get KEY")
         == true)
     #expect(
-      try asked.ask("members all").last?["error"]?.text?.hasPrefix("members takes no arguments") == true)
+      try asked.ask("members all").last?["error"]?.text?.hasPrefix("members accepts no arguments") == true)
     try asked.end()
   }
 

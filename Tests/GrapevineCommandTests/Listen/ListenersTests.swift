@@ -1,4 +1,4 @@
-// The reports of a node on their way to listeners, and the lines of older agents.
+// The reports of a node on their way to listeners.
 
 import GrapevineConsole
 import TestSupport
@@ -59,13 +59,9 @@ struct ListenersTests {
     #expect(ListenedMessage(try JSONReader.read(Array(line.utf8)[...]))?.text == "a (may be repeated): hi")
   }
 
-  @Test func `a client omits its position for a released agent, and asks the next run again`() {
-    let refusal = #"{"error":"found \"from=now\" after listen; it is listen [brief] [topic=NAME]..."}"#
+  @Test func `a client continues from the position of the last line`() {
     var cursor = ListenCursor(from: "now")
-    let isAccepted = cursor.accept(first: Array(refusal.utf8)[...])
-    #expect(!isAccepted && cursor.words == [])
-    cursor.disconnect()
-    #expect(cursor.words == ["from=0000000000000000:0"])
+    #expect(cursor.words == ["from=now"])
     cursor.advance(to: Array(#"{"event":"delivery","position":"0123456789abcdef:5","sender":"1"}"#.utf8)[...])
     #expect(cursor.words == ["from=0123456789abcdef:5"])
   }
