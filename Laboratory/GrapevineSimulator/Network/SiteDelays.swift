@@ -43,7 +43,7 @@ extension SiteDelays {
   /// Reads a table of delays: a line for each site, with the milliseconds to every site between commas, semicolons or tabs.
   ///
   /// The delays from a site stand in its line, those to it in its column; the diagonal is the delay within a
-  /// site. A first line of names is optional, and so are names in front of every line, which must then be the
+  /// site, and 0 where it is empty. A first line of names is optional, and so are names in front of every line, which must then be the
   /// same; a name begins with neither a digit nor a sign. Empty lines and comments behind `#` do not count. Cells may
   /// stand in quotes. Between semicolons or tabs, numbers may have a decimal comma.
   ///
@@ -105,7 +105,9 @@ extension SiteDelays {
         let allowed = index > 0 ? "\(width)" : "1 to \(sitesLimit)"
         throw row.line.error("found \(row.cells.count) delays; allowed are \(allowed)")
       }
-      for cell in row.cells { delays.append(try delay(cell, decimals, row.line)) }
+      for (column, cell) in row.cells.enumerated() {
+        delays.append(column == index && cell.isEmpty ? 0 : try delay(cell, decimals, row.line))
+      }
     }
     return delays
   }

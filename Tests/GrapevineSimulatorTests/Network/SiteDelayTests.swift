@@ -47,6 +47,13 @@ struct SiteDelayTests {
     #expect(sites.delay(from: 1, to: 0) == 41_000_000 && sites.delay(from: 1, to: 1) == 2_000_000)
   }
 
+  @Test(arguments: ["Source,North,South\nNorth,,5\nSouth,7,\n", ",5\n7,", "North\tSouth\n\t5\n7\t\n"])
+  func `an empty diagonal means no delay within a site`(text: String) throws {
+    let sites: SiteDelays = try read(text)
+    #expect(sites.delay(from: 0, to: 0) == 0 && sites.delay(from: 1, to: 1) == 0)
+    #expect(sites.delay(from: 0, to: 1) == 5_000_000 && sites.delay(from: 1, to: 0) == 7_000_000)
+  }
+
   @Test("a point or comma before three digits counts as decimal only where the table shows it")
   func thousands() throws {
     #expect(try read("0;1.500\n1.25;0").delay(from: 0, to: 1) == 1_500_000)
@@ -78,7 +85,7 @@ struct SiteDelayTests {
         "1,99999999999999999999999999999\n3,4",
         "d.csv:1: found \"99999999999999999999999999999\"; allowed are milliseconds from 0 to 60000"
       ),
-      ("1,2\n3,", "d.csv:2: found \"\"; allowed are milliseconds from 0 to 60000"),
+      ("1,\n3,4", "d.csv:1: found \"\"; allowed are milliseconds from 0 to 60000"),
       ("eu\n1,2\n3,4", "d.csv:1: found 1 names; allowed are 2, one for each delay of a line"),
       (
         "eu,us\nus,1,2\neu,3,4",
