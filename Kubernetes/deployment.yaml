@@ -49,7 +49,6 @@ spec:
             # The port shows no tuples or messages, so it needs no token.
             - --http=[::]:7980
             - --metrics-only
-            - --log-level=info
             - --no-deliveries
           env:
             - name: POD_NAME

@@ -27,7 +27,7 @@ import Testing
     /// Hides ids, times and the widths of columns.
     private func masked(_ line: Substring) -> String {
       String(
-        line.replacing(#/[0-9a-f]{8,}|\d+ s$|alive +\d+|-{2,}/#, with: "#").replacing(
+        line.replacing(#/\d{4}-\S+Z|[0-9a-f]{8,}|\d+ s$|alive +\d+|-{2,}/#, with: "#").replacing(
           #/ +/#, with: " "))
     }
 
@@ -57,7 +57,7 @@ import Testing
         }
         try #require(step.output.isEmpty || output == step.output, "\(step.command) prints \(output)")
       }
-      #expect(run("wait; grep -lx ended *.log", in: shell) == ["ann.log", "bob.log", "cy.log"])
+      #expect(run("wait; grep -l 'Z info ended$' *.log", in: shell) == ["ann.log", "bob.log", "cy.log"])
       withExtendedLifetime(folder) {}
     }
   }

@@ -155,16 +155,20 @@ struct TuplesOutputTests {
     ]
     #expect(Set(errors.map { TupleReport.text(of: $0) }).count == errors.count)
     #expect(TupleReport.failure(.valueTooLong(limit: 9)).reason == "valueTooLong")
-    #expect(Report.text(TupleRecovery.none, count: 0) == nil)
+    #expect(TupleRecovery.none.logEntry(count: 0)?.message == nil)
     var findings = TupleStoreFindings()
     #expect(Report.warnings(about: findings) == [])
     (findings.damaged, findings.damagedKeys) = (12, (0..<12).map { [UInt8(ascii: "a") + $0] })
     #expect(Report.warnings(about: findings).first?.hasSuffix("\"i\", \"j\" and 2 more") == true)
     #expect(
-      Report.text(.loaded(tuples: 4, refused: 0), count: 3) == "3 tuples of the last run are remembered")
-    #expect(Report.text(.loaded(tuples: 3, refused: 2), count: 3)?.contains("2 were set aside") == true)
+      TupleRecovery.loaded(tuples: 4, refused: 0).logEntry(count: 3)?.message
+        == "3 tuples of the last run are remembered")
     #expect(
-      Report.text(.damaged(reason: "rot", setAside: "x.damaged"), count: 0)?.contains("x.damaged") == true)
+      TupleRecovery.loaded(tuples: 3, refused: 2).logEntry(count: 3)?.message.contains("2 were set aside")
+        == true)
+    #expect(
+      TupleRecovery.damaged(reason: "rot", setAside: "x.damaged").logEntry(count: 0)?.message.contains(
+        "x.damaged") == true)
   }
 
   @Test("a restore reports how many tuples were written, and fails when some of the backup are damaged")

@@ -142,7 +142,7 @@ actor Agent {
     } catch {
       guard !isEnding else { return }
       let reason = Terminal.printable(await reason(of: error))
-      log.complain(.error, reason)
+      log.write(.error, reason)
       manager.tell(.status(reason))
       await end(exitCode(of: error))
     }
@@ -169,7 +169,7 @@ actor Agent {
   private func abandonJoin() async {
     let cause: String = await reason(of: JoinError.noContactAnswered(options.contacts))
     guard !isEnding else { return }
-    log.complain(.error, "standard input ended before the agent joined: " + Terminal.printable(cause))
+    log.write(.error, "standard input ended before the agent joined: " + Terminal.printable(cause))
     await end(ExitCode.failure)
   }
 
@@ -308,7 +308,7 @@ actor Agent {
     handlers.didBecomeReady()
     for name in options.roles {
       do { try await node.role(name).offer() } catch {
-        log.complain(.error, "the role \(quoted(name)) is not offered: \(error)")
+        log.write(.error, "the role \(quoted(name)) is not offered: \(error)")
       }
     }
     isReady = true
@@ -386,7 +386,7 @@ actor Agent {
       for report in await handlers.finish() { tell(report) }
       if code == ExitCode.success, let failure = nameFailure {
         // The conflict was detected only while leaving.
-        log.complain(.error, "\(failure)")
+        log.write(.error, "\(failure)")
         code = exitCode(of: failure)
       }
       let statistics = await node.statistics
@@ -397,7 +397,7 @@ actor Agent {
     flush()
     removeSockets()
     if wanted == nil, !isStopWanted.load(ordering: .relaxed) {
-      log.complain(.error, manager.restartProgram())
+      log.write(.error, manager.restartProgram())
     }
     _exit(Standard.exitCode(code))
   }

@@ -272,10 +272,7 @@ package enum AgentCommand {
       Option(
         name: "--log-level", placeholder: "LEVEL",
         value: .choice(LogLevel.allCases.map { "\($0)" }, default: "info"),
-        help:
-          "The minimum log level: error, warning, info or debug. If you set it and standard error is not "
-          + "a terminal, each line begins with a timestamp and the level",
-        defaultText: "info, without that prefix"),
+        help: "The minimum log level: error, warning, info or debug"),
       Option(
         name: "--exit-at-end", value: .flag, help: "Leave the cluster and exit when standard input ends"),
       Option(name: "--json", value: .flag, help: "Print one JSON object per line"),

@@ -49,8 +49,7 @@ struct AgentOptions: Sendable {
   var compresses: Bool
   /// Whether plain datagrams are sent and accepted beside encrypted ones.
   var policy = PlaintextPolicy.sealedOnly
-  /// The level of the log; nil for the lines that scripts expect.
-  var logLevel: LogLevel?
+  var logLevel: LogLevel
   /// The commands that are run for events.
   var handlers: [HandlerOption] = []
   var handlerLimits: HandlerLimits
@@ -101,7 +100,7 @@ struct AgentOptions: Sendable {
     }
     for handler in arguments.list("--on") { handlers.append(try HandlerOption(handler)) }
     handlerLimits = HandlerLimits(arguments)
-    if arguments.has("--log-level") { logLevel = LogLevel(name: arguments.text("--log-level")) }
+    logLevel = LogLevel(name: arguments.text("--log-level")) ?? .info
     // The highest valid limit. After a restart, the topics of earlier listeners must leave room for new listeners.
     core.order.topics = 65_536
     node = Self.configuration(core, arguments)

@@ -91,10 +91,10 @@ extension Agent {
     guard options.node.tupleStorage != nil else { return }
     let (recovery, findings) = (node.tupleRecovery, node.tupleStoreFindings)
     if options.isJSON { write { Report.tuples(recovery, findings, count: count, &$0) } }
-    for text in Report.warnings(about: findings) { log.write(.warning, text) }
-    guard let text = Report.text(recovery, count: count) else { return }
+    for text in Report.warnings(about: findings) { log.complain(text) }
+    guard let entry = recovery.logEntry(count: count) else { return }
     if case .loaded(_, 0) = recovery, options.isJSON { return }
-    log.write(text.hasPrefix(AgentLog.prefix) ? .warning : .info, text)
+    log.write(entry.level == .warning ? .warning : .info, entry.message)
   }
 
   private func print(_ event: MemberEvent) {
@@ -117,7 +117,7 @@ extension Agent {
     if case .nameConflict(let holder) = event { nameHolder = holder }
     // While joining, `join` fails with this.
     guard event == .lifecycle(.disconnected), hasJoined, !isEnding, let failure = nameFailure else { return }
-    log.complain(.error, "\(failure)")
+    log.write(.error, "\(failure)")
     Task(executorPreference: loop) { await self.end(self.exitCode(of: failure)) }
   }
 
@@ -149,9 +149,9 @@ extension Agent {
   /// Whether messages are printed on a terminal, where senders are shown by name.
   private var isForPeople: Bool { !options.isJSON && Standard.isOutputTerminal }
 
-  /// Returns a lookup of the names of an event's members; for scripts, of the first digits of their runs.
+  /// Returns a lookup of the names of an event's members.
   private func names(in event: Event) async -> (MemberID) -> String? {
-    guard log.hasNames, let names = listeners?.names else { return { String($0.description.prefix(8)) } }
+    guard let names = listeners?.names else { return { String($0.description.prefix(8)) } }
     for run in event.runs { _ = await names.label(of: run) }
     return { names.known($0)?.name.map(Terminal.printable) }
   }

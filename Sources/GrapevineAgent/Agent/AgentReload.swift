@@ -67,7 +67,7 @@ extension Agent {
     } catch {
       return failReload("the reload was incomplete: \(error)")
     }
-    log.level = new.logLevel ?? .info
+    log.level = new.logLevel
     present = new
     reloads.succeeded.add(1, ordering: .releasing)
     if !fixed.isEmpty {
@@ -77,7 +77,7 @@ extension Agent {
   }
 
   private func failReload(_ reason: String) {
-    log.complain(.error, reason)
+    log.write(.error, reason)
     reloads.failed.add(1, ordering: .releasing)
   }
 

@@ -81,7 +81,7 @@ extension Agent {
       var interface = bound
       while await node.lifecycle != .destroyed {
         if let change = await interface.follow(node) {
-          Task(executorPreference: loop) { log.complain(change.level, change.text) }
+          Task(executorPreference: loop) { log.write(change.level, change.text) }
         }
         do { try await Task.sleep(for: interface.pause) } catch { return }
       }

@@ -66,16 +66,9 @@ enum Report {
     }
   }
 
-  /// Returns the outcome of loading the last run's tuples, for people; nil when there were none.
-  static func text(_ recovery: TupleRecovery, count: Int) -> String? {
-    recovery.logEntry(count: count).map { ($0.level == .warning ? AgentLog.prefix : "") + $0.message }
-  }
-
   /// Returns a store's findings on opening, for people.
   static func warnings(about findings: TupleStoreFindings) -> [String] {
-    var texts = findings.logEntries { quoted(TupleRecord.shown(key: $0, isHex: false)) }.map(\.message)
-    if findings.damaged > 0 { texts[texts.count - 1] = AgentLog.prefix + texts[texts.count - 1] }
-    return texts
+    findings.logEntries { quoted(TupleRecord.shown(key: $0, isHex: false)) }.map(\.message)
   }
 
   /// Writes a delivered message.

@@ -5,6 +5,7 @@
 
 import GrapevineBridge
 import GrapevineConsole
+import GrapevineControl
 import GrapevineCore
 import GrapevineDialect
 import GrapevinePlatform
@@ -25,6 +26,7 @@ actor DialectAgent<Engine: DialectEngine & SendableMetatype & ~Copyable>: Dialec
   private let makeEngine: @Sendable (Endpoint, UInt64) throws -> Engine
   private var node: DialectNode<Engine>?
   private var reader: Task<Void, Never>?
+  private let log: AgentLog = AgentLog(.info)
   private var isEnding = false
   /// Lines that were not sent.
   private var refusedCount = 0
@@ -51,7 +53,7 @@ actor DialectAgent<Engine: DialectEngine & SendableMetatype & ~Copyable>: Dialec
       try startInput(node)
     } catch {
       guard !isEnding else { return }
-      Standard.error("grapevine agent: \(DialectReport.reason(error, options))\n")
+      log.write(.error, DialectReport.reason(error, options))
       await end(ExitCode.failure)
     }
   }
@@ -125,7 +127,7 @@ actor DialectAgent<Engine: DialectEngine & SendableMetatype & ~Copyable>: Dialec
 
   private func refuse(_ reason: String) {
     refusedCount += 1
-    Standard.error("grapevine agent: \(reason)\n")
+    log.complain(reason)
     if options.isJSON { print { DialectReport.rejected(reason, &$0) } }
   }
 
@@ -133,7 +135,7 @@ actor DialectAgent<Engine: DialectEngine & SendableMetatype & ~Copyable>: Dialec
     if options.isJSON {
       print { DialectReport.lifecycle(state, &$0) }
     } else {
-      Standard.error("\(state)\n")
+      log.write(.info, "\(state)")
     }
   }
 

@@ -94,8 +94,8 @@ struct ControlEndToEndTests {
     let second = try RunningProgram(["agent", "--bind", "127.0.0.1:0", "--control", first.path]).finish()
     #expect(second.code == 1)
     #expect(
-      second.error
-        == "grapevine agent: another process listens at \(first.path): choose another path with --control\n")
+      second.error.hasSuffix(
+        "Z error another process listens at \(first.path): choose another path with --control\n"))
     kill(first.agent.process.processIdentifier, SIGKILL)
     _ = first.agent.finish()
     let dead = try RunningProgram(["members", "--agent", first.path]).finish()

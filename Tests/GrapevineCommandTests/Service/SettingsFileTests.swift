@@ -209,7 +209,7 @@ struct SettingsFileTests {
       "bind 127.0.0.1:0\ncontrol none\nkeys \(directory.file("none"))\n", to: "settings")
     let end = try RunningProgram(["agent", "--config", path]).finish()
     #expect(
-      end.code == 64 && end.error.hasPrefix("grapevine agent: \(directory.file("none")) cannot be opened"))
+      end.code == 64 && end.error.contains("Z error \(directory.file("none")) cannot be opened"))
     let line = ["agent", "--bind", "127.0.0.1:0", "--control", "none", "--keys", directory.file("none")]
     #expect(try RunningProgram(line).finish().code == 1)
     let holder = try RunningProgram(["agent", "--bind", "127.0.0.1:0", "--control", "none"])
