@@ -52,11 +52,6 @@ package enum HealthCommand {
     }
   }
 
-  /// Reads an answer to `health`. Agents of earlier versions do not report whether they are ready.
-  static func isReady(_ line: JSONValue) -> Bool {
-    line["ready"]?.truth ?? (line["lifecycle"]?.text == "connected")
-  }
-
   private static func verdict(_ line: JSONValue, least: UInt64) -> (String, Int32) {
     let lifecycle = line["lifecycle"]?.text ?? "unknown"
     var state = Terminal.printable(lifecycle) + (InfoText.progress(line).map { ", not ready: \($0)" } ?? "")

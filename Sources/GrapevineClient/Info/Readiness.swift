@@ -72,6 +72,6 @@ struct Readiness: Sendable, Equatable {
       throw ControlFailure("the process at the socket is not an agent: it sent no JSON")
     }
     if let error = answer["error"]?.text { throw ControlFailure(saidByAgent: error) }
-    return HealthCommand.isReady(answer)
+    return answer["ready"] == .bool(true)
   }
 }

@@ -8,7 +8,7 @@ package enum AgentHealth {
     // A leaving agent's map is still complete, so it reports `ready` to the commands that it waits for.
     guard lifecycle != "leaving" else { return lifecycle }
     if let problem = state["problem"]?.text { return problem }
-    guard !(state["ready"]?.truth ?? (lifecycle == "connected")) else { return nil }
+    guard state["ready"] != .bool(true) else { return nil }
     return lifecycle == "connected" ? "tuples are missing" : lifecycle
   }
 }
