@@ -51,7 +51,7 @@ struct Report {
         if let text = String(validating: value, as: UTF8.self) {
           object.field("value", text)
         } else {
-          object.field("valueBase64", String(decoding: Base64.encode(value), as: UTF8.self))
+          object.field("valueBase64", Base64.encode(value))
         }
       }
       if let version { object.field("version", version.description) }

@@ -24,6 +24,14 @@ APPLE = "sys/event sys/param sys/sysctl sys/ucred libproc mach/mach mach/mach_ti
 FOUNDATION = """
 @_exported import Dispatch
 public typealias Data = ContiguousArray<UInt8>
+extension Data {
+  public init?(base64Encoded: String) { fatalError() }
+  public func base64EncodedString() -> String { fatalError() }
+}
+extension String {
+  public struct Encoding: Sendable { public static let utf8 = Encoding() }
+  public init(contentsOfFile: String, usedEncoding: inout Encoding) throws { fatalError() }
+}
 public struct Decimal { public var isNaN: Bool { fatalError() } }
 public struct URL {}
 public struct UUID {}

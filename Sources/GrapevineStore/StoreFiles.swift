@@ -179,12 +179,9 @@ enum StoreFiles {
     var now = time(nil)
     var parts = tm()
     gmtime_r(&now, &parts)
-    func digits(_ number: Int32, _ count: Int) -> String {
-      let text = String(number)
-      return String(repeating: "0", count: max(0, count - text.count)) + text
-    }
-    return digits(parts.tm_year + 1_900, 4) + digits(parts.tm_mon + 1, 2) + digits(parts.tm_mday, 2) + "T"
-      + digits(parts.tm_hour, 2) + digits(parts.tm_min, 2) + digits(parts.tm_sec, 2) + "Z"
+    var text: [CChar] = Array(repeating: 0, count: 40)
+    let count: Int = strftime(&text, text.count, "%Y%m%dT%H%M%SZ", &parts)
+    return String(validating: text[..<count], as: UTF8.self) ?? ""
   }
 
   /// Returns the error for a failed system call, with the remedy.

@@ -116,6 +116,16 @@ struct RuleTests {
     #expect(noFoundation(core("// import Foundation")).isEmpty)
   }
 
+  @Test("FoundationEssentials is allowed outside the library")
+  func essentials() {
+    let code: String =
+      "#if canImport(FoundationEssentials)\n  import FoundationEssentials\n#else\n  import Foundation\n#endif"
+    #expect(noFoundation(File(path: "Sources/GrapevineConsole/A.swift", text: code)).isEmpty)
+    for module in ["GrapevineCore", "GrapevineTransport", "Grapevine"] {
+      #expect(noFoundation(File(path: "Sources/\(module)/A.swift", text: code)).count == 2)
+    }
+  }
+
   @Test("an import of the core is found, unless it is the C library")
   func importOfCore() {
     let code = "import Glibc\n@testable import GrapevineTransport\nimport Synchronization\n"

@@ -61,7 +61,8 @@ let swiftRules = [
   SwiftRule(description: "types of the core have few fields", check: storedFields),
   SwiftRule(description: "files say what they are", check: headerComment),
   SwiftRule(description: "the core is pure", check: pureCore),
-  SwiftRule(description: "the sources do without Foundation", check: noFoundation),
+  SwiftRule(
+    description: "only FoundationEssentials is imported, and only outside the library", check: noFoundation),
   SwiftRule(description: "the core imports the C library alone", check: coreImports),
   SwiftRule(description: "engines of the core stand apart", check: enginesApart),
   SwiftRule(description: "parts of public types are documented", check: documentedParts),
@@ -222,11 +223,18 @@ func imports(in code: String) -> [(line: Int, module: String)] {
 }
 
 func noFoundation(_ file: File) -> [Finding] {
-  // Released tables of PostgreSQL contain Foundation's JSON.
-  guard file.module != nil, file.name != "PostgresStateStore.swift" else { return [] }
-  return imports(in: file.code).filter { $0.module.hasPrefix("Foundation") }.map {
+  guard let module = file.module else { return [] }
+  let isLibrary: Bool = ["GrapevineCore", "GrapevineTransport", "Grapevine"].contains(module)
+  let found = imports(in: file.code).filter { $0.module.hasPrefix("Foundation") }
+  // Apple's systems have FoundationEssentials only as a part of Foundation.
+  let isEssential: Bool =
+    found.map(\.module) == ["FoundationEssentials", "Foundation"]
+    && String(file.code).contains("#if canImport(FoundationEssentials)")
+  guard isLibrary || !isEssential else { return [] }
+  return found.map {
     file.finding(
-      $0.line, "import \($0.module)", "Foundation is for tests only: it costs start-up time and memory")
+      $0.line, "import \($0.module)",
+      "it costs start-up time and memory: outside the library, import FoundationEssentials where it exists")
   }
 }
 

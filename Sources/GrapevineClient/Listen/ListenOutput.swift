@@ -38,14 +38,14 @@ struct ListenOutput {
   mutating func take(_ line: [UInt8]) throws(ControlFailure) -> Bool {
     // Programs parse the line themselves; only messages and gaps follow.
     if isJSON, hasBegun, hasHistory { return Standard.write(line + [UInt8(ascii: "\n")], to: 1) }
-    let value: JSONValue
-    do { value = try JSONReader.read(line[...]) } catch {
+    let value: ListenLine
+    do { value = try JSONReader.read(line[...], as: ListenLine.self) } catch {
       throw ControlFailure("the process at the socket is not an agent: its response is \(error)")
     }
-    if let error = value["error"]?.text {
+    if let error = value.error {
       throw ControlFailure(saidByAgent: error)
     }
-    if value["end"] == .bool(true) {
+    if value.end == true {
       hasBegun = true
       // People see nothing else until the first message arrives, and scripts may wait for it.
       if !isJSON { Standard.error("listening\n") }
@@ -53,7 +53,7 @@ struct ListenOutput {
     guard !skips(value) else { return true }
     guard !isJSON else { return Standard.write(line + [UInt8(ascii: "\n")], to: 1) }
     Self.reportLoss(value)
-    if value["event"]?.text == "log", let text = value["text"]?.text {
+    if value.event == "log", let text = value.text {
       return Standard.write(Array("\(WallClock.text())  \(Terminal.printable(text))\n".utf8), to: 1)
     }
     guard let message = ListenedMessage(value) else { return true }
@@ -62,58 +62,65 @@ struct ListenOutput {
   }
 
   /// Returns whether a line is a message from before the agent joined that is not wanted, and reports the first one.
-  private mutating func skips(_ value: JSONValue) -> Bool {
-    guard !hasHistory, value[isContinuing ? "history" : "old"] == .bool(true) else { return false }
+  private mutating func skips(_ value: ListenLine) -> Bool {
+    guard !hasHistory, (isContinuing ? value.history : value.old) == true else { return false }
     if mustReportSkipping { Self.warn("messages from before the agent joined are skipped: see --history") }
     mustReportSkipping = false
     return true
   }
 
-  private static func reportLoss(_ value: JSONValue) {
-    if value["event"]?.text == "missed", let count = value["count"]?.count {
+  private static func reportLoss(_ value: ListenLine) {
+    if value.event == "missed", let count = value.count {
       warn("\(count) messages were dropped because they were not read in time")
     }
-    if value["event"]?.text == "gap", let text = value["text"]?.text {
+    if value.event == "gap", let text = value.text {
       warn("gap: \(Terminal.printable(text))")
     }
   }
 }
 
+/// The fields of a line that a listener uses. A `JSONValue` would take too long for every message.
+struct ListenLine: Decodable {
+  let event, level, error, text, payload, bytes, name, address, sender, topic: String?
+  let end, history, old, repeated: Bool?
+  let count, sentAt: UInt64?
+}
+
 /// A message as an agent reports it.
 struct ListenedMessage {
   let payload: [UInt8]
-  private let value: JSONValue
+  private let value: ListenLine
 
   /// Parses a line; returns nil if it is not a message.
-  init?(_ value: JSONValue) {
-    guard let event = value["event"]?.text, event == "delivery" || event == "direct",
-      let text = value["payload"]?.text
+  init?(_ value: ListenLine) {
+    guard let event = value.event, event == "delivery" || event == "direct",
+      let text = value.payload
     else { return nil }
-    payload = value["bytes"]?.text.flatMap { Hexadecimal.bytes($0) } ?? Array(text.utf8)
+    payload = value.bytes.flatMap { Hexadecimal.bytes($0) } ?? Array(text.utf8)
     self.value = value
   }
 
-  private var isDirect: Bool { value["event"]?.text == "direct" }
-  private var isRepeated: Bool { value["repeated"] == .bool(true) }
-  private var isHistory: Bool { value["history"] == .bool(true) }
+  private var isDirect: Bool { value.event == "direct" }
+  private var isRepeated: Bool { value.repeated == true }
+  private var isHistory: Bool { value.history == true }
 
   /// The message in a line.
   var text: String {
-    let sender = value["name"]?.text ?? value["address"]?.text ?? value["sender"]?.text ?? "?"
-    let topic = value["topic"]?.text.map { " [\($0)]" } ?? (isDirect ? " (to this member)" : "")
+    let sender = value.name ?? value.address ?? value.sender ?? "?"
+    let topic = value.topic.map { " [\($0)]" } ?? (isDirect ? " (to this member)" : "")
     let marks: String = (isHistory ? " (history)" : "") + (isRepeated ? " (may be repeated)" : "")
-    return Terminal.printable("\(sender)\(topic)\(marks): \(value["payload"]?.text ?? "")")
+    return Terminal.printable("\(sender)\(topic)\(marks): \(value.payload ?? "")")
   }
 
   /// The environment of its command.
   var variables: [String: String] {
     var variables = EventVariables(event: "message")
-    variables.sender = value["sender"]?.text
-    variables.name = value["name"]?.text
-    variables.address = value["address"]?.text
-    variables.topic = value["topic"]?.text
+    variables.sender = value.sender
+    variables.name = value.name
+    variables.address = value.address
+    variables.topic = value.topic
     variables.isDirect = isDirect
-    variables.time = value["sentAt"]?.count
+    variables.time = value.sentAt
     (variables.isRepeated, variables.isHistory) = (isRepeated, isHistory)
     return variables.all
   }

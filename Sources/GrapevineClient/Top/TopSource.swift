@@ -152,10 +152,10 @@ final class TopSource {
     var isWhole = true
     for stream in streams {
       let isOpen = stream.takeReady { line in
-        guard let value = try? JSONReader.read(line) else { return }
-        let isEvent = value["event"]?.text == "log"
-        guard let text = isEvent ? value["text"]?.text : ListenedMessage(value)?.text else { return }
-        let isWarning = isEvent && value["level"]?.text != "info"
+        guard let value = try? JSONReader.read(line, as: ListenLine.self) else { return }
+        let isEvent = value.event == "log"
+        guard let text = isEvent ? value.text : ListenedMessage(value)?.text else { return }
+        let isWarning = isEvent && value.level != "info"
         news.append(TopNews(time: WallClock.text(), text: Terminal.printable(text), isWarning: isWarning))
         changes += 1
       }

@@ -89,7 +89,7 @@ package struct TupleRecord: Equatable {
     }
     value =
       line["value"]?.text.map { Array($0.utf8) }
-      ?? line["valueBase64"]?.text.flatMap { Base64.decode($0.utf8) }
+      ?? line["valueBase64"]?.text.flatMap { Base64.decode($0) }
   }
 
   /// Key and value as text.

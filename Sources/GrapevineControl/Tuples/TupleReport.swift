@@ -19,7 +19,7 @@ package enum TupleReport {
       if let text = tuple.text {
         object.field("value", text)
       } else {
-        object.field("valueBase64", String(decoding: Base64.encode(tuple.value), as: UTF8.self))
+        object.field("valueBase64", Base64.encode(tuple.value))
       }
     }
     object.field("bytes", tuple.value.count)

@@ -56,7 +56,8 @@ struct ListenersTests {
 
   @Test func `a message that may be repeated is marked for people`() throws {
     let line = #"{"event":"delivery","name":"a","repeated":true,"payload":"hi"}"#
-    #expect(ListenedMessage(try JSONReader.read(Array(line.utf8)[...]))?.text == "a (may be repeated): hi")
+    let value: ListenLine = try JSONReader.read(Array(line.utf8)[...], as: ListenLine.self)
+    #expect(ListenedMessage(value)?.text == "a (may be repeated): hi")
   }
 
   @Test func `a client continues from the position of the last line`() {
