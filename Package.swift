@@ -109,6 +109,7 @@ let package = Package(
     .systemLibrary(
       name: "CGrapevineOpenSSL", path: "Sources/C/OpenSSL", pkgConfig: config("libcrypto"),
       providers: [.apt(["libssl-dev"]), .brew(["openssl@3"])]),
+    .target(name: "GrapevineText", dependencies: ["GrapevinePlatform"], swiftSettings: settings),
     .target(name: "CGrapevineLoader", path: "Sources/C/Loader"),
     // Loads the library with the first key: agents without keys are smaller.
     .target(
@@ -117,7 +118,8 @@ let package = Package(
     .target(
       name: "GrapevineSecurity",
       dependencies: [
-        "GrapevinePlatform", "GrapevineCore", "GrapevineTransport", "CGrapevineSodium", "CGrapevineCipher",
+        "GrapevinePlatform", "GrapevineCore", "GrapevineTransport", "GrapevineText", "CGrapevineSodium",
+        "CGrapevineCipher",
       ],
       swiftSettings: settings),
     // Loads libzstd with the first compression, and needs nothing of it to be built.
@@ -126,7 +128,8 @@ let package = Package(
       name: "GrapevineCompression", dependencies: ["GrapevineCore", "CGrapevineZstd"], swiftSettings: settings
     ),
     .target(
-      name: "GrapevineConsole", dependencies: ["GrapevinePlatform", "GrapevineCore", "GrapevineTransport"],
+      name: "GrapevineConsole",
+      dependencies: ["GrapevinePlatform", "GrapevineCore", "GrapevineTransport", "GrapevineText"],
       swiftSettings: settings
     ),
     .target(name: "GrapevineBacklog", dependencies: ["GrapevineCore"], swiftSettings: settings),
@@ -210,6 +213,7 @@ let package = Package(
       name: "ZGossipNode",
       dependencies: [
         "GrapevinePlatform", "ZGossip", "ZeroMQ", "Grapevine", "GrapevineTransport", "GrapevineCore",
+        "GrapevineText",
       ],
       path: "Dialects/ZGossipNode", swiftSettings: settings),
     .target(

@@ -42,9 +42,9 @@ struct Input: Sendable {
           guard let line = try InputLine.read(bytes) else { continue }
           if line == .quit { return true }
           // Keys and values may be any bytes, but most that are no text come from a file in another encoding.
-          if !isOdd, let byte = firstStrangeByte(bytes[...]) {
+          if !isOdd, String(validating: bytes, as: UTF8.self) == nil {
             isOdd = true
-            await session.warn(line: number, "\(byte) is not UTF-8, and such bytes are taken as they are")
+            await session.warn(line: number, "the line is not UTF-8, and its bytes are taken as they are")
           }
           try await perform(line)
         } catch ZGossipNodeError.closed {

@@ -40,7 +40,7 @@ struct Setup {
     if let file = options.config {
       let bytes: [UInt8]
       do throws(FileFailure) {
-        bytes = try readFile(file, limit: ZPLDocument.textLimit)
+        bytes = try readText(file, limit: ZPLDocument.textLimit)
       } catch {
         throw SetupFailure(description: "grapevine zgossip: --config is \(quoted(file)), \(error.reason)")
       }

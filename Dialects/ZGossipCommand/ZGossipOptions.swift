@@ -203,7 +203,7 @@ struct ZGossipOptions: Sendable {
   ]
 
   private static let notes = """
-    Input, one command per line, in UTF-8 or UTF-16 with any line ends:
+    Input, one command per line, in UTF-8:
       KEY=VALUE          Publish a tuple; the key ends at the first equals sign
       publish KEY VALUE  The same; the key ends at the first space, and the value is the rest of the line
       unpublish KEY      Remove a tuple, here and at all nodes of Grapevine; others keep theirs

@@ -1,6 +1,7 @@
 // Small files of settings and keys, read and written whole.
 
 import GrapevinePlatform
+import GrapevineText
 import ZGossip
 
 /// The system's text for an error number.
@@ -10,7 +11,7 @@ func systemText(ofError error: Int32) -> String { String(cString: strerror(error
 struct TextFile {
   let name: String
 
-  /// All bytes of the file.
+  /// Returns the text of the file as UTF-8.
   func read() throws(ZGossipNodeError) -> [UInt8] {
     // Without waiting: a pipe would hold up the node until somebody writes to it.
     let descriptor = open(name, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
@@ -19,17 +20,12 @@ struct TextFile {
     var status = stat()
     guard fstat(descriptor, &status) == 0 else { throw .file(name, error: errno) }
     guard status.st_mode & S_IFMT == S_IFREG else { throw .fileIrregular(name) }
-    let limit = ZPLDocument.textLimit
-    var bytes = [UInt8](repeating: 0, count: limit + 1)
-    var count = 0
-    while count < bytes.count {
-      let result = bytes.withUnsafeMutableBytes { systemRead(descriptor, $0, from: count) }
-      if result < 0, errno == EINTR { continue }
-      guard result >= 0 else { throw .file(name, error: errno) }
-      if result == 0 { return Array(bytes.prefix(count)) }
-      count += result
+    do throws(TextFault) {
+      return try decodeFile(descriptor, limit: ZPLDocument.textLimit)
+    } catch {
+      if case .tooLong(let limit) = error { throw .fileTooLong(name, limit: limit) }
+      throw .setting(line: 0, "\(name) \(error.text)")
     }
-    throw .fileTooLong(name, limit: limit)
   }
 
   /// Puts bytes in place of the file, which is never there by halves; a link stays one.
@@ -96,10 +92,6 @@ struct WatchedFile {
     #endif
     return [Int(status.st_size), Int(truncatingIfNeeded: status.st_ino), Int(time.tv_sec), Int(time.tv_nsec)]
   }
-}
-
-private func systemRead(_ descriptor: Int32, _ bytes: UnsafeMutableRawBufferPointer, from start: Int) -> Int {
-  read(descriptor, bytes.baseAddress.map { $0 + start }, bytes.count - start)
 }
 
 private func systemWrite(_ descriptor: Int32, _ bytes: UnsafeRawBufferPointer, from start: Int) -> Int {

@@ -57,6 +57,8 @@ public struct CurveCertificate: Hashable, Sendable {
     do throws(ZGossipNodeError) {
       bytes = try TextFile(name: name).read()
     } catch {
+      // A secret file in the wrong encoding is reported, and not skipped.
+      if case .setting = error { throw error }
       name = file
       bytes = try TextFile(name: name).read()
     }

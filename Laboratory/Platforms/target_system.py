@@ -32,6 +32,10 @@ extension String {
   public struct Encoding: Sendable { public static let utf8 = Encoding() }
   public init(contentsOfFile: String, usedEncoding: inout Encoding) throws { fatalError() }
 }
+public struct CocoaError: Error {
+  public enum Code: Sendable { case fileReadCorruptFile, fileReadUnknownStringEncoding }
+  public let code: Code
+}
 public struct Decimal { public var isNaN: Bool { fatalError() } }
 public struct URL {}
 public struct UUID {}

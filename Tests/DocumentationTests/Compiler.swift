@@ -13,7 +13,7 @@ enum Compiler {
   private static let linked = [
     "Grapevine", "GrapevineCore", "GrapevineTransport", "GrapevinePlatform", "CGrapevineLinux",
     "GrapevineDialect", "GrapevineBridge", "Pittacus", "GossipPython", "ClojureGossip", "ZGossip",
-    "ZGossipNode", "ZeroMQ",
+    "ZGossipNode", "ZeroMQ", "GrapevineText",
   ]
 
   private static let build = RunningProgram.grapevine.deletingLastPathComponent()

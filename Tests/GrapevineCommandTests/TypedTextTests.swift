@@ -13,7 +13,7 @@ struct TypedTextTests {
 
   @Test(
     arguments: [
-      ([0xff, 0xfe, 97, 0], "the byte-order mark of UTF-16"), ([0xef, 0xbb, 0xbf, 97], "a byte-order mark"),
+      ([0xff, 0xfe, 97, 0], "bytes that are not UTF-8"),
       ([97, 13], "a carriage return"), ([97], nil),
     ] as [([UInt8], String?)])
   func `a first line from Windows is recognised`(line: [UInt8], found: String?) {

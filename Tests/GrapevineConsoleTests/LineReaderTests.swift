@@ -40,36 +40,13 @@ struct LineReaderTests {
   }
 
   @Test(
-    "text from any editor yields the same lines", arguments: [8, 9, 4_096],
-    [String.Encoding.utf8, .utf16LittleEndian, .utf16BigEndian])
-  func text(bufferBytes: Int, encoding: String.Encoding) throws {
-    let expected = ["a=1", "", "b=世界 🍇"].map { LineReader.Line.text(Array($0.utf8)) }
-    for mark in ["\u{feff}", ""] {
-      for lineEnd in ["\n", "\r\n"] {
-        let text = mark + "a=1\n\nb=世界 🍇\n".replacing("\n", with: lineEnd)
-        let bytes = try #require(text.data(using: encoding))
-        #expect(
-          lines(Array(bytes), limit: 16, bufferBytes: bufferBytes) == expected, "\(text.debugDescription)")
-      }
-    }
-  }
-
-  @Test("byte-order marks between files and the Ctrl-Z of old editors are no text")
-  func marks() {
-    let expected = ["a=1", "b=2", "c=3"].map { LineReader.Line.text(Array($0.utf8)) }
-    for end in ["\u{1a}", "\n\u{1a}", "\r\n\u{1a}"] {
-      let text = "\u{feff}a=1\n\u{feff}b=2\nc=3" + end
-      #expect(lines(Array(text.utf8), bufferBytes: 64) == expected, "\(text.debugDescription)")
-    }
-  }
-
-  @Test("lines that end with carriage returns alone are lines too, but not where line feeds end them")
-  func returns() {
+    "a byte order mark is no part of the first line, nor of any line of a text", arguments: [1, 2, 4_096])
+  func marks(bufferBytes: Int) {
+    let bytes: [UInt8] = Array("\u{feff}a=1\n\u{feff}b=2".utf8)
+    let first: LineReader.Line = .text(Array("a=1".utf8))
+    #expect(lines(bytes, bufferBytes: bufferBytes) == [first, .text(Array("b=2".utf8))])
     #expect(
-      lines(Array("a=1\rb=2\r".utf8), bufferBytes: 64) == [
-        .text(Array("a=1".utf8)), .text(Array("b=2".utf8)),
-      ])
-    #expect(lines(Array("a\rb\n".utf8), bufferBytes: 64) == [.text(Array("a\rb".utf8))])
+      lines(bytes, isText: false, bufferBytes: bufferBytes) == [first, .text(Array("\u{feff}b=2".utf8))])
   }
 
   @Test("a carriage return before the line feed does not count, and belongs to lines that are bytes")

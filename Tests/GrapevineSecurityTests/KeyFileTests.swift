@@ -169,7 +169,8 @@ struct KeyFileTests {
       ("grapevine-keyring 1\nseal \(key0)\nopen \(key0)\n", "line 3"),
       ("grapevine-keyring 1\nseal \(key0)\nseal \(key32)\n", "line 3"),
       ("grapevine-keyring 1\nseal 00000000 \(String(repeating: "0", count: 64))\n", "zeros"),
-      (String(repeating: "#", count: 9_000), "8192 bytes"), ("\u{0}\u{ff}\n", "must begin with"),
+      (String(repeating: "#", count: 9_000), "more than 8191 bytes"), ("\u{ff}\n", "must begin with"),
+      ("g\u{0}", "a zero byte"),
     ])
   func content(text: String, expected: String) throws {
     try directory.write(text, to: "keys")

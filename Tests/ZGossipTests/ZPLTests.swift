@@ -110,28 +110,13 @@ struct ZPLTests {
     #expect(first == ZPLError(line: 1, "it is indented by 4 spaces, but after the line before by at most 0"))
     let bytes = Array("a\nb = ".utf8) + [0xff]
     let encoding = #expect(throws: ZPLError.self) { try ZPLDocument(parsing: bytes) }
-    #expect(
-      encoding
-        == ZPLError(
-          line: 2, "the value is not in UTF-8 (0xff as byte 5 of the line); save the file in that encoding"))
+    #expect(encoding == ZPLError(line: 2, "the value is not UTF-8"))
   }
 
-  @Test("a file of settings gives the same tree whatever editor saved it")
-  func editors() throws {
+  @Test("lines may end with a carriage return and a line feed")
+  func lineEnds() throws {
     let text = "# Grüße\nserver\n    timeout = 1000 # ms\nzgossip\n    note = \"世界\"\n"
-    let clean = try ZPLDocument(parsing: text)
-    let saved = [text, text.replacing("\n", with: "\r\n"), text.replacing("\n", with: "\r")]
-    for text in saved {
-      #expect(try ZPLDocument(parsing: "\u{feff}" + text) == clean)
-      #expect(try ZPLDocument(parsing: Self.littleEndian("\u{feff}" + text)) == clean)
-      #expect(try ZPLDocument(parsing: Self.littleEndian(text)) == clean)
-    }
-    let latin = Array("# Gr".utf8) + [0xfc, 0xdf] + Array("e\na = 1\n".utf8)
-    #expect(try ZPLDocument(parsing: latin)["a"] == "1")
-  }
-
-  private static func littleEndian(_ text: String) -> [UInt8] {
-    text.utf16.flatMap { [UInt8($0 & 0xff), UInt8($0 >> 8)] }
+    #expect(try ZPLDocument(parsing: text.replacing("\n", with: "\r\n")) == ZPLDocument(parsing: text))
   }
 
   @Test("depth and length are bounded")

@@ -1,7 +1,5 @@
 // Loading a tree. For any bytes, the result is a tree or an error with its line.
 
-import GrapevineCore
-
 extension ZPLDocument {
   /// Reads a text.
   ///
@@ -22,13 +20,9 @@ extension ZPLDocument {
     try self.init(parsing: Array(text.utf8))
   }
 
-  /// Reads the bytes of a text in UTF-8 or UTF-16, with or without a byte-order mark.
-  ///
-  /// Lines end with a line feed, a carriage return or both, as ZPL has it (https://rfc.zeromq.org/spec/4). In a text with
-  /// line feeds, a return elsewhere belongs to its value.
+  /// Reads UTF-8 with a line feed at the end of each line. A carriage return before the line feed is ignored.
   public init(parsing bytes: [UInt8]) throws(ZPLError) {
     guard bytes.count <= Self.textLimit else { throw Self.tooLong }
-    let bytes = try Self.plain(bytes)
     self.init()
     var open = ZPLOpenItems()
     var start = 0
@@ -46,14 +40,6 @@ extension ZPLDocument {
     }
     open.close(downTo: 0, into: &children)
     try checkSize()
-  }
-
-  private static func plain(_ bytes: [UInt8]) throws(ZPLError) -> [UInt8] {
-    do throws(TextFault) {
-      return try plainText(bytes)
-    } catch {
-      throw ZPLError(line: 0, error.text)
-    }
   }
 
   private static var tooLong: ZPLError {
@@ -96,12 +82,10 @@ private struct ZPLLine {
   }
 
   let number: Int
-  private let start: Int
   private var rest: ArraySlice<UInt8>
 
   init(number: Int, bytes: ArraySlice<UInt8>) {
     self.number = number
-    start = bytes.startIndex
     rest = bytes
   }
 
@@ -178,10 +162,8 @@ private struct ZPLLine {
   }
 
   private func text(_ bytes: ArraySlice<UInt8>) throws(ZPLError) -> String {
-    if let byte = firstStrangeByte(bytes, inLineFrom: start) {
-      throw error("the value is not in UTF-8 (\(byte) of the line); save the file in that encoding")
-    }
-    return String(decoding: bytes, as: UTF8.self)
+    guard let text = String(validating: bytes, as: UTF8.self) else { throw error("the value is not UTF-8") }
+    return text
   }
 
   private func trimmed(_ bytes: ArraySlice<UInt8>) -> ArraySlice<UInt8> {

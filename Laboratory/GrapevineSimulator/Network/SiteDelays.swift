@@ -48,7 +48,7 @@ extension SiteDelays {
   /// stand in quotes. Between semicolons or tabs, numbers may have a decimal comma.
   ///
   /// - Parameters:
-  ///   - bytes: The text, in UTF-8 or UTF-16, at most 1 MiB.
+  ///   - bytes: The text, in UTF-8, at most 1 MiB.
   ///   - file: Its name in errors.
   /// - Throws: `ScenarioError` with the line, the text found and the values allowed.
   public init(csv bytes: [UInt8], file: String) throws(ScenarioError) {

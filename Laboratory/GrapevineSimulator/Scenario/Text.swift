@@ -53,8 +53,7 @@ struct TextLines {
       throw ScenarioError(
         file: file, line: 1, message: "found a longer file; allowed are at most \(Self.bytesLimit) bytes")
     }
-    let text = try Self.plain(bytes, file)
-    let parts = text.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
+    let parts = bytes.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
     for (index, part) in parts.enumerated() {
       if !part.isEmpty { lastNumber = index + 1 }
       var line = Line(file: file, number: index + 1, text: "")
@@ -63,15 +62,7 @@ struct TextLines {
     }
   }
 
-  private static func plain(_ bytes: [UInt8], _ file: String) throws(ScenarioError) -> [UInt8] {
-    do throws(TextFault) {
-      return try plainText(bytes)
-    } catch {
-      throw ScenarioError(file: file, line: 1, message: error.text)
-    }
-  }
-
-  /// The text of a line, without its comment, which may hold any bytes.
+  /// The text of a line, without its comment.
   private static func said(_ bytes: ArraySlice<UInt8>, _ line: Line) throws(ScenarioError) -> String {
     guard bytes.count <= lineBytesLimit else {
       throw line.error("found a line of \(bytes.count) bytes; allowed are at most \(lineBytesLimit)")
@@ -81,10 +72,10 @@ struct TextLines {
       throw line.error("found the control character \(control); allowed is text")
     }
     let said = bytes.prefix { $0 != UInt8(ascii: "#") }
-    if let byte = firstStrangeByte(said) {
-      throw line.error("found \(byte), which is not UTF-8; allowed is text that was saved as UTF-8")
+    guard let text = String(validating: said.filter { $0 != UInt8(ascii: "\r") }, as: UTF8.self) else {
+      throw line.error("found bytes that are not UTF-8; allowed is text that was saved as UTF-8")
     }
-    return String(decoding: said.filter { $0 != UInt8(ascii: "\r") }, as: UTF8.self)
+    return text
   }
 }
 

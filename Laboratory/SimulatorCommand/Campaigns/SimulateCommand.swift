@@ -127,11 +127,11 @@ enum SimulateCommand {
   /// Reads a scenario and the files beside it that it names; after an error, prints it and returns nil.
   private static func read(_ file: String) -> Scenario? {
     do throws(FileFailure) {
-      let bytes = try readFile(file, limit: Scenario.bytesLimit)
+      let bytes = try readText(file, limit: Scenario.bytesLimit)
       do throws(ScenarioError) {
         return try Scenario(parsing: bytes, file: file) { name in
           Result { () throws(FileFailure) in
-            try readFile(path(of: name, besides: file), limit: Scenario.bytesLimit)
+            try readText(path(of: name, besides: file), limit: Scenario.bytesLimit)
           }.mapError { FileProblem(reason: $0.reason) }
         }
       } catch {

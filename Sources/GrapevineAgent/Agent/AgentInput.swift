@@ -47,10 +47,10 @@ enum AgentInput {
 
   /// Returns what a first line has that programs of Windows add to a text, and the remedy.
   static func mark(of line: [UInt8]) -> (found: String, remedy: String)? {
-    if line.starts(with: [0xff, 0xfe]) || line.starts(with: [0xfe, 0xff]) {
-      return ("the byte-order mark of UTF-16", "iconv -f UTF-16 -t UTF-8")
+    // Validating makes a copy, so large lines are left out.
+    if line.count <= 4_096, String(validating: line, as: UTF8.self) == nil {
+      return ("bytes that are not UTF-8", "iconv -f ENCODING -t UTF-8")
     }
-    if line.starts(with: [0xef, 0xbb, 0xbf]) { return ("a byte-order mark", "dos2unix") }
     return line.last == UInt8(ascii: "\r") ? ("a carriage return", "dos2unix") : nil
   }
 

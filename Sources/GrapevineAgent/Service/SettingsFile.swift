@@ -91,28 +91,14 @@ enum SettingsFile {
   }
 
   private static func content(of path: String) throws(UsageError) -> [UInt8] {
-    let bytes: [UInt8]
-    do throws(FileFailure) {
-      bytes = try readFile(path, limit: limit)
-    } catch {
+    do { return try readText(path, limit: limit) } catch {
       throw AgentCommand.table.failure("--config is \(quoted(path)), \(error.reason)")
-    }
-    guard bytes.count <= limit else {
-      throw AgentCommand.table.failure("--config is \(quoted(path)), which has more than \(limit) bytes")
-    }
-    do throws(TextFault) {
-      return try plainText(bytes)
-    } catch {
-      throw AgentCommand.table.failure("--config is \(quoted(path)): \(error.text)")
     }
   }
 
   /// Returns the arguments for a line; nil for an empty line or a comment.
   private static func option(in bytes: ArraySlice<UInt8>) throws(UsageError) -> [String]? {
     let table = AgentCommand.table
-    if let byte = firstStrangeByte(bytes) {
-      throw table.failure("\(byte) of the line is not UTF-8; save the file as UTF-8")
-    }
     let line = trimmed(Substring(decoding: bytes, as: UTF8.self))
     guard let first = line.first, first != "#" else { return nil }
     if let control = line.unicodeScalars.first(where: { $0.value < 0x20 && $0 != "\t" }) {

@@ -1,6 +1,7 @@
 // Small files, read whole.
 
 import GrapevinePlatform
+import GrapevineText
 
 /// A file that cannot be read, and why in words.
 package struct FileFailure: Error, Equatable {
@@ -22,11 +23,36 @@ package struct FileFailure: Error, Equatable {
 
 /// Reads a file of at most `limit` bytes; of a longer one, the first `limit` bytes and one more.
 package func readFile(_ path: String, limit: Int) throws(FileFailure) -> [UInt8] {
+  let descriptor: Int32 = try openFile(path)
+  defer { close(descriptor) }
+  return try readAll(descriptor, limit: limit)
+}
+
+/// Reads a text file of at most `limit` bytes, and returns it as UTF-8. A pipe is a stream, so it must be UTF-8 already.
+package func readText(_ path: String, limit: Int) throws(FileFailure) -> [UInt8] {
+  let descriptor: Int32 = try openFile(path)
+  defer { close(descriptor) }
+  var status = stat()
+  if fstat(descriptor, &status) == 0, status.st_mode & S_IFMT == S_IFREG {
+    do { return try decodeFile(descriptor, limit: limit) } catch {
+      throw FileFailure(reason: "which " + error.text)
+    }
+  }
+  let bytes: [UInt8] = try readAll(descriptor, limit: limit)
+  guard bytes.count <= limit else {
+    throw FileFailure(reason: "which " + TextFault.tooLong(limit: limit).text)
+  }
+  guard String(validating: bytes, as: UTF8.self) != nil else {
+    throw FileFailure(reason: "which is a stream that is not UTF-8: convert it with iconv")
+  }
+  return Array(bytes.trimmingPrefix("\u{feff}".utf8))
+}
+
+private func openFile(_ path: String) throws(FileFailure) -> Int32 {
   guard !path.utf8.contains(0) else { throw FileFailure(reason: "which is not a valid file name") }
   let descriptor = RawText.withCString(path) { open($0, O_RDONLY | O_CLOEXEC) }
   guard descriptor >= 0 else { throw FileFailure(code: errno) }
-  defer { close(descriptor) }
-  return try readAll(descriptor, limit: limit)
+  return descriptor
 }
 
 /// Reads a descriptor to its end: at most `limit` bytes; of more, the first `limit` bytes and one.

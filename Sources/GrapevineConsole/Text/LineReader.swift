@@ -1,6 +1,5 @@
 // Lines of any length from a descriptor, in bounded memory.
 
-import GrapevineCore
 import GrapevinePlatform
 
 /// Splits the bytes of a descriptor into lines; blocks while there is none.
@@ -19,28 +18,23 @@ package struct LineReader {
   private let descriptor: Int32
   private let limit: Int
   private let isText: Bool
-  private let bufferBytes: Int
   private var buffer: [UInt8]
   private var position = 0
   private var filled = 0
   private var hasEnded = false
-  /// How the text was saved; nil until its first line is there.
-  private var format: TextFormat?
-  /// The beginning of a character.
-  private var partial: [UInt8] = []
+  private var isFirst: Bool = true
 
   /// Creates a reader.
   ///
   /// - Parameters:
   ///   - limit: The longest line in bytes.
-  ///   - isText: Whether lines are text of any editor, and are returned as UTF-8 without byte-order mark and
-  ///     carriage return. If not, they are the bytes between line feeds.
+  ///   - isText: Whether a carriage return at the end of a line is removed. A byte order mark is removed from the first
+  ///     line in any case.
   ///   - bufferBytes: The size of one read. Chosen here: 16 KiB, a few hundred short lines.
   package init(descriptor: Int32, limit: Int, isText: Bool = false, bufferBytes: Int = 16 << 10) {
     self.descriptor = descriptor
     self.limit = limit
     self.isText = isText
-    self.bufferBytes = bufferBytes
     buffer = [UInt8](repeating: 0, count: bufferBytes)
   }
 
@@ -50,7 +44,7 @@ package struct LineReader {
     var length = 0
     var last: UInt8?
     while true {
-      if position == filled, !fill() { return length > 0 ? lastLine(line, length, last) : .end }
+      if position == filled, !fill() { return length > 0 ? finished(line, length, last) : .end }
       let rest = buffer[position..<filled]
       let stop = rest.firstIndex(of: UInt8(ascii: "\n"))
       let part = rest[..<(stop ?? filled)]
@@ -66,59 +60,23 @@ package struct LineReader {
     }
   }
 
-  /// Returns the last line of the input. Old editors append a Ctrl-Z, which is removed.
-  private func lastLine(_ line: [UInt8], _ length: Int, _ last: UInt8?) -> Line {
-    guard isText, last == 0x1a else { return finished(line, length, last) }
-    return length == 1 ? .end : finished(line.dropLast(), length - 1, line.dropLast().last)
-  }
-
-  private static let byteOrderMark: [UInt8] = [0xef, 0xbb, 0xbf]
-
-  private func finished(_ line: [UInt8], _ length: Int, _ last: UInt8?) -> Line {
+  private mutating func finished(_ line: [UInt8], _ length: Int, _ last: UInt8?) -> Line {
+    defer { isFirst = false }
     let hasReturn = isText && last == UInt8(ascii: "\r")
     let length = hasReturn ? length - 1 : length
     guard length <= limit else { return .tooLong(length) }
-    // Concatenated files have byte-order marks inside.
-    let mark = isText && line.starts(with: Self.byteOrderMark) ? Self.byteOrderMark.count : 0
-    return .text(Array(line[mark..<length]))
+    // Concatenated text files have byte order marks inside.
+    let mark: String.UTF8View = "\u{feff}".utf8
+    let start: Int = (isFirst || isText) && line.starts(with: mark) ? mark.count : 0
+    return .text(Array(line[start..<length]))
   }
 
   /// Refills the buffer; returns false at the end.
   private mutating func fill() -> Bool {
-    repeat {
-      position = 0
-      filled = 0
-      guard read() else { return false }
-      if isText { decode() }
-    } while position == filled
-    return true
-  }
-
-  /// Turns the bytes read into UTF-8 with line feeds.
-  private mutating func decode() {
-    if format == nil {
-      while filled < buffer.count, !buffer[..<filled].contains(UInt8(ascii: "\n")), read() {}
-      format = buffer[..<filled].withUnsafeBytes { TextFormat(of: $0) }
-      position = format?.markBytes ?? 0
-    }
-    guard let format, format.encoding != .utf8 || format.endsLinesWithReturns else { return }
-    let bytes = partial + buffer[position..<filled]
-    let whole = format.wholeCharacters(bytes)
-    partial = Array(bytes[whole...])
-    var text: [UInt8] = []
-    // Damaged characters become U+FFFD: a stream cannot be refused as a whole.
-    _ = bytes[..<whole].withUnsafeBytes { format.decode($0) { text.append($0) } }
-    (position, filled) = (0, text.count)
-    buffer = text + [UInt8](repeating: 0, count: max(0, bufferBytes - text.count))
-  }
-
-  /// Reads once and appends to the buffer; returns false at the end.
-  private mutating func read() -> Bool {
-    let start = filled
     while !hasEnded {
-      let count = buffer.withUnsafeMutableBytes { systemRead(descriptor, $0[start...]) }
+      let count = buffer.withUnsafeMutableBytes { read(descriptor, $0.baseAddress, $0.count) }
       if count > 0 {
-        filled += count
+        (position, filled) = (0, count)
         return true
       }
       if count < 0, errno == EINTR { continue }
@@ -133,9 +91,4 @@ package struct LineReader {
     }
     return false
   }
-}
-
-private func systemRead(_ descriptor: Int32, _ room: Slice<UnsafeMutableRawBufferPointer>) -> Int {
-  let room = UnsafeMutableRawBufferPointer(rebasing: room)
-  return read(descriptor, room.baseAddress, room.count)
 }

@@ -2,11 +2,12 @@
 
 import GrapevineCore
 import GrapevinePlatform
+import GrapevineText
 import GrapevineTransport
 
 /// Reads the file of `--http-token` or `--redis-password`, or generates a token.
 package enum PageToken {
-  /// Bytes of the file that are read. Chosen here: far beyond one line.
+  /// The largest file, in bytes. Chosen here: far beyond one line.
   private static let limit = 4_096
 
   /// Returns a new secret of 128 bits from the system's cryptographic generator.
@@ -17,12 +18,8 @@ package enum PageToken {
   /// Returns the secret, which is the only line of a file that others can neither read nor replace.
   package static func read(_ path: String, for option: ServerOption = .http) throws(ControlFailure) -> String
   {
-    let file: [UInt8] = try content(of: path, option)
-    let bytes: [UInt8]
-    do throws(TextFault) { bytes = try plainText(file) } catch {
-      throw ControlFailure("\(option.secret) is \(quoted(path)); \(error.text)")
-    }
-    let text = String(decoding: bytes, as: UTF8.self).split { $0.isWhitespace || $0 == "\u{feff}" }
+    let text = String(decoding: try content(of: path, option), as: UTF8.self).split(
+      whereSeparator: \.isWhitespace)
     let shortest = CommandLineTable.shortestToken
     guard text.count == 1, let token = text.first, token.utf8.count >= shortest,
       token.utf8.allSatisfy({ option.hasPlainSecret ? isPlain($0) : (0x21...0x7e).contains($0) })
@@ -46,8 +43,8 @@ package enum PageToken {
     if let fault = SecretPlace.fault(of: descriptor, at: path) {
       throw ControlFailure("\(option.secret): \(fault)")
     }
-    do throws(FileFailure) { return try readAll(descriptor, limit: limit) } catch {
-      throw ControlFailure("\(option.secret) is \(quoted(path)), \(error.reason)")
+    do { return try decodeFile(descriptor, limit: limit) } catch {
+      throw ControlFailure("\(option.secret) is \(quoted(path)), which \(error.text)")
     }
   }
 

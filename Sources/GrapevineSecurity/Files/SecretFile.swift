@@ -1,7 +1,7 @@
 // Files that hold secrets: their owner, their permissions, and how they are replaced.
 
-import GrapevineCore
 import GrapevinePlatform
+import GrapevineText
 import GrapevineTransport
 
 /// A file of secrets by its name.
@@ -16,42 +16,14 @@ struct SecretFile {
     defer { close(descriptor) }
     if let fault = SecretPlace.fault(of: descriptor, at: path) { throw SecurityError(.fileNotPrivate, fault) }
     var text = try SecretText()
-    while text.room.count > 0 {
-      let count = systemRead(descriptor, text.room)
-      if count < 0, errno == EINTR { continue }
-      guard count >= 0 else { throw fault("cannot be read", errno) }
-      if count == 0 {
-        let format = TextFormat(of: text.written)
-        if format == .plain { return text }
-        return try decoded(text, format)
-      }
-      text.extend(by: count)
+    do throws(TextFault) {
+      let bytes: [UInt8] = try decodeFile(descriptor, limit: SecretText.limit - 1)
+      text.room.copyBytes(from: bytes)
+      text.extend(by: bytes.count)
+    } catch {
+      throw SecurityError(.fileContent, "\(path) \(error.text)")
     }
-    throw tooLong
-  }
-
-  private var tooLong: SecurityError {
-    SecurityError(.fileContent, "\(path) has \(SecretText.limit) bytes or more: it cannot be a file of keys")
-  }
-
-  /// Returns the text as UTF-8 with line feeds.
-  private func decoded(
-    _ text: borrowing SecretText, _ format: TextFormat
-  ) throws(SecurityError) -> SecretText {
-    var result = try SecretText()
-    let room = result.room
-    var count = 0
-    let bytes = UnsafeRawBufferPointer(rebasing: text.written[format.markBytes...])
-    let isWhole = format.decode(bytes) { byte in
-      if count < room.count { room[count] = byte }
-      count += 1
-    }
-    guard count < room.count else { throw tooLong }
-    guard isWhole, format.encoding != .utf32 else {
-      throw SecurityError(.fileContent, "\(path) is not UTF-8 or UTF-16 text: save it as UTF-8")
-    }
-    result.extend(by: count)
-    return result
+    return text
   }
 
   /// Writes the file atomically. It is never readable to others.
@@ -129,10 +101,6 @@ struct SecretFile {
       }
     return SecurityError(reason, "\(path) \(what): \(String(cString: strerror(error))); \(advice)")
   }
-}
-
-private func systemRead(_ descriptor: Int32, _ bytes: UnsafeMutableRawBufferPointer) -> Int {
-  read(descriptor, bytes.baseAddress, bytes.count)
 }
 
 private func systemWrite(_ descriptor: Int32, _ bytes: UnsafeRawBufferPointer) -> Int {

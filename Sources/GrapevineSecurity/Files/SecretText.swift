@@ -1,4 +1,4 @@
-// Text that holds secrets: read and written in locked memory, never in a string.
+// Text that holds secrets: parsed and written in locked memory. Decoding a file leaves copies in ordinary memory.
 
 import GrapevineCore
 import CGrapevineSodium

@@ -97,16 +97,17 @@ struct SettingsFileTests {
       ("tag role='web", "settings:1: --tag is role='web, with an unmatched quote"),
       ("tag role=a\ntag role=b", "settings:2: --tag role is already set in line 1; keep one of them"),
       ("zzz", "settings:1: unknown option \"--zzz\"; 'grapevine agent --help' lists all options"),
-      ("name a\u{0}b", "settings:1: the line has the control character 0x0; write it again"),
+      ("name a\u{1}b", "settings:1: the line has the control character 0x1; write it again"),
     ])
   func faults(text: String, expected: String) {
     #expect(fault(Array(text.utf8)).contains(expected), "\(fault(Array(text.utf8)))")
   }
 
-  @Test("text in Latin-1 is refused with its line and byte")
+  @Test("text in Latin-1 is refused with the cause")
   func latin() {
     let text = Array("name web\nname K".utf8) + [0xf6] + Array("ln".utf8)
-    #expect(fault(text) == "settings:2: 0xf6 as byte 7 of the line is not UTF-8; save the file as UTF-8")
+    #expect(
+      fault(text).hasSuffix("which is neither UTF-8 nor UTF-16 with a byte order mark: save it as UTF-8"))
   }
 
   @Test("an error that only all options together show names its line too, and the command line wins")

@@ -121,10 +121,10 @@ struct StartConditionTests {
     #expect(checked.code == 64 && checked.error.contains("remove the leading zeros"), "\(checked)")
   }
 
-  @Test(arguments: [String.Encoding.utf8, .utf16, .utf16LittleEndian, .utf16BigEndian])
+  @Test(arguments: [String.Encoding.utf8, .utf16LittleEndian, .utf16BigEndian])
   func `a password in Base64 is the same in each encoding`(encoding: String.Encoding) throws {
     let password = "q83v+EjN/6vN7xI0VniQqw=="
-    let bytes = try #require((password + "\r\n").data(using: encoding))
+    let bytes = try #require("\u{feff}\(password)\r\n".data(using: encoding))
     let file = try directory.write(Array(bytes), to: "password")
     #expect(try PageToken.read(file, for: .redis) == password)
     #expect(throws: ControlFailure.self) { try PageToken.read(file, for: .http) }

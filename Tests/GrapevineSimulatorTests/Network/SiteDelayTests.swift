@@ -38,7 +38,6 @@ struct SiteDelayTests {
       "\"eu\",\"us\"\n\"1.5\",\"40\"\n\"41\",\"2\"", "sep=;\neu;us\n1,5;40\n41;2",
       "eu,us,\n1.5,40,\n41,2,\n,,\n",
       "Delays in ms,\n,\neu,us\n1.5,40\n41,2", "eu,us\n1.5E+00,4.0E+01\n4.1e1,2",
-      "\u{feff}eu;us\r1,5;40\r41;2\r",
     ])
   func spreadsheets(text: String) throws {
     let sites = try read(text)

@@ -365,23 +365,15 @@ struct ScenarioParsingTests {
     #expect(line([UInt8](repeating: 0, count: 100)) == 1)
     #expect(line([UInt8](repeating: 0x20, count: TextLines.bytesLimit + 1)) == 1)
     #expect(line([0x0a] + [UInt8](repeating: 0x20, count: TextLines.lineBytesLimit + 1)) == 2)
-    #expect(line([0xef, 0xbb, 0xbf] + Array(least.utf8)) == nil)
     let steps = String(repeating: "at 1s loss 1%\n", count: Scenario.stepsLimit + 1)
     #expect(line(Array(steps.utf8)) == Scenario.stepsLimit + 1)
     #expect(throws: ScenarioError.self) { try Scenario(parsing: Array("latency matrix a\n".utf8), file: "f") }
   }
 
-  @Test("a scenario is the same whatever editor saved it")
-  func editors() throws {
-    func isClean(_ bytes: [UInt8]) throws -> Bool {
-      let scenario = try Scenario(parsing: bytes, file: "f")
-      return scenario.nodes == 10 && scenario.messages == 5 && scenario.steps.map(\.line).contains(2)
-    }
-    for text in [least, least.replacing("\n", with: "\r\n"), least.replacing("\n", with: "\r")] {
-      let wide = "\u{feff}\(text)".utf16.flatMap { [UInt8($0 & 0xff), UInt8($0 >> 8)] }
-      #expect(try isClean(wide))
-      #expect(try isClean(Array("\u{feff}\(text)".utf8)))
-    }
+  @Test("lines may end with a carriage return and a line feed")
+  func lineEnds() throws {
+    let scenario = try Scenario(parsing: Array(least.replacing("\n", with: "\r\n").utf8), file: "f")
+    #expect(scenario.nodes == 10 && scenario.messages == 5 && scenario.steps.map(\.line).contains(2))
   }
 
   @Test("names of files and sites with blanks stand in quotes")
@@ -394,16 +386,6 @@ struct ScenarioParsingTests {
     }
     guard case .sites(let sites) = scenario.network.latency else { return #expect(Bool(false), "no sites") }
     #expect(named == ["my files/d.csv"] && sites.assignment == [1, 0])
-  }
-
-  @Test("a comment may be in any code page, and elsewhere the byte that is not UTF-8 is named")
-  func codePages() throws {
-    _ = try Scenario(parsing: Array("# Gr".utf8) + [0xfc, 0x0a] + Array(least.utf8), file: "f")
-    let error = #expect(throws: ScenarioError.self) {
-      try Scenario(parsing: Array("latency matrix M".utf8) + [0xfc, 0x0a], file: "f")
-    }
-    #expect(
-      error?.message == "found 0xfc as byte 17, which is not UTF-8; allowed is text that was saved as UTF-8")
   }
 
   @Test("directives are unique, and those with the same first keyword have equally many keywords")
