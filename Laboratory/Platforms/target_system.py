@@ -188,5 +188,7 @@ class System:
 
     def compile_stand_in(self, name: str, text: str) -> None:
         file = self.folder / f"{name}.swift"
+        if file.exists() and file.read_text() != text:
+            shutil.rmtree(self.resources / self.target.platform / f"{name}.swiftmodule", ignore_errors=True)
         file.write_text(text)
         self.compile(name, ["-emit-module", file, "-parse-as-library"])
