@@ -1,6 +1,6 @@
 """Installs the wheel into an empty virtual environment outside the checkout, and uses it as a newcomer would.
 
-Usage: PYTHONPATH=Tests check.py WHEEL ARCHIVE
+Usage: PYTHONPATH=Tests/EndToEnd check.py WHEEL ARCHIVE
 
 The programs get only that environment on their PATH, so they find no Swift. All traffic stays on loopback,
 except that pip fetches setuptools.
@@ -94,7 +94,8 @@ def check_cluster(home: Home) -> None:
 
 def check_python(home: Home) -> None:
     """Runs the manual's page from the wheel, and connects with the package alone, from a git URL."""
-    page: str = home.run("python", "-B", str(ROOT / "Tests/Python/page.py"), PYTHONPATH=str(ROOT / "Tests"))
+    suites: Path = ROOT / "Tests/EndToEnd"
+    page: str = home.run("python", "-B", str(suites / "Python/page.py"), PYTHONPATH=str(suites))
     require("the page about Python runs", lambda: "passed" in page, seconds=0)
     # A repository of the present files: the checkout may have none, or changes that are not committed.
     source: Path = home.folder / "source"
