@@ -135,15 +135,14 @@ struct AnswerProgramTests {
   @Test(arguments: ["", "echo", "echo; echo"])
   func `trailing newlines do not count towards the highest limit`(newlines: String) throws {
     let limit = AnswerProgram.outputLimit
-    func output(_ length: Int, detectsTruncation: Bool) throws -> (bytes: [UInt8], isTruncated: Bool) {
+    func output(_ length: Int) throws -> (bytes: [UInt8], isTruncated: Bool) {
       try AnswerProgram(command: "head -c \(length) /dev/zero; \(newlines)", limit: limit, warn: { _ in })
-        .output(for: [], detectsTruncation: detectsTruncation)
+        .output(for: [])
     }
-    let whole = try output(limit, detectsTruncation: false)
+    let whole = try output(limit)
     #expect(whole.bytes.count == limit && !whole.isTruncated)
-    let truncated = try output(limit + 1, detectsTruncation: true)
+    let truncated = try output(limit + 1)
     #expect(truncated.bytes.count == limit && truncated.isTruncated)
-    #expect(throws: AnswerFailure.self) { try output(limit + 1, detectsTruncation: false) }
   }
 
   @Test("a command that closes its output and keeps running is ended in time, with its children")

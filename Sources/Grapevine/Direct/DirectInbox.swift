@@ -156,7 +156,7 @@ final class DirectInbox {
     case .question:
       let question = MemberQuestion(
         sender: record.sender, run: record.run, payload: payload, isTagged: record.isTagged,
-        detectsTruncation: record.detectsTruncation, call: record.call, node: node)
+        call: record.call, node: node)
       if !record.isInquiry { overhear?(.question(question)) }
       guard !isInline else { return forResponder.append(question) }
       (record.isInquiry ? inquiries : questions).push(question)

@@ -45,8 +45,6 @@ public struct MemberQuestion: DirectContent, Sendable {
   public let payload: [UInt8]
   /// Whether the payload is a typed message.
   public let isTagged: Bool
-  /// Whether the requester can be told that a reply is truncated. Releases up to 0.8.0 cannot.
-  package var detectsTruncation: Bool = false
   let call: UInt64
   let node: WeakNode
 

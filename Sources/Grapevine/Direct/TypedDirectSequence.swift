@@ -119,7 +119,8 @@ private final class TypedReader<Raw: DirectContent & Sendable, Value: GossipMess
 
   nonisolated(nonsending) func next() async -> Element? {
     while let raw = await mailbox.next() {
-      if let value = inbox.decode(Value.self, tagged: raw.payload, from: sender(raw)) {
+      if let value = raw.payload.withUnsafeBytes({ inbox.decode(Value.self, tagged: $0, from: sender(raw)) })
+      {
         return wrap(raw, value)
       }
     }

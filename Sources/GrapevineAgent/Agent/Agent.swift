@@ -414,8 +414,7 @@ actor Agent {
     guard let command = options.answerCommand else { return }
     let answering = try EventLoop(name: "answers")
     var program = AnswerProgram(
-      command: command, limit: min(options.answerLimit ?? AnswerProgram.outputLimit, node.inputLimit),
-      hasChosenLimit: options.answerLimit != nil)
+      command: command, limit: min(options.answerLimit ?? AnswerProgram.outputLimit, node.inputLimit))
     program.warn = { [log] in log.complain($0) }
     program.find = { [weak node] in await node?.members.member($0) }
     program.isOpen = { [weak node] in await node?.isOpen($0) ?? false }

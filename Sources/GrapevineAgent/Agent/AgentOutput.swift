@@ -108,10 +108,10 @@ extension Agent {
   }
 
   private func print(_ event: Event) async {
-    let cause: Report.GapCause? = if case .gap = event { await node?.cause(ofGap: event) } else { nil }
+    let sender: String? = if case .gap = event { await node?.sender(ofGap: event) } else { nil }
     if options.isJSON {
-      if event.level <= log.level { write { Report.event(event, cause: cause, &$0) } }
-    } else if let text = Report.text(event, cause: cause, name: await names(in: event)) {
+      if event.level <= log.level { write { Report.event(event, sender: sender, &$0) } }
+    } else if let text = Report.text(event, sender: sender, name: await names(in: event)) {
       log.write(event.level, text)
     }
     if case .nameConflict(let holder) = event { nameHolder = holder }

@@ -20,9 +20,6 @@ struct AnswerProgram: Sendable {
   let command: String
   /// The maximum length of an answer, in bytes; longer output is truncated.
   let limit: Int
-  /// Whether the user has set `--answer-limit`. Otherwise askers before 0.9.0 that do not accept a long
-  /// answer receive one datagram, which is what agents before 0.9.0 send them.
-  var hasChosenLimit: Bool = false
   /// The command's timeout. Chosen here: longer than most questions last.
   var patience: Nanoseconds = 30_000_000_000
   /// Finds the member that asks.
@@ -47,7 +44,7 @@ struct AnswerProgram: Sendable {
       var survivor: KilledCommand?
       do {
         let (answer, isTruncated): ([UInt8], Bool) = try output(
-          for: question.payload, await variables(question), detectsTruncation: question.detectsTruncation
+          for: question.payload, await variables(question)
         ) { survivor = $0 }
         // Detecting a crashed asker needs seconds, and other questions do not wait for that.
         Task(executorPreference: executor) { await send(answer, isTruncated: isTruncated, to: question) }
@@ -60,8 +57,7 @@ struct AnswerProgram: Sendable {
   }
 
   private func send(_ answer: [UInt8], isTruncated: Bool, to question: MemberQuestion) async {
-    let truncation = AnswerTruncation(
-      isTruncated: isTruncated, allowsFallback: question.detectsTruncation || !hasChosenLimit)
+    let truncation = AnswerTruncation(isTruncated: isTruncated, allowsFallback: true)
     do {
       try await question.answer(answer, truncation: truncation)
     } catch DirectFailure.timedOut {
@@ -86,12 +82,10 @@ struct AnswerProgram: Sendable {
   ///
   /// - Parameters:
   ///   - environment: Variables besides those of this process.
-  ///   - detectsTruncation: Whether the asker can be told of a truncation. Only then does a command that
-  ///     prints more than `outputLimit` produce an answer.
   ///   - didSurvive: Receives the command if it cannot be killed.
   /// - Throws: When the command cannot be started, exits with a code other than 0, or times out.
   func output(
-    for question: [UInt8], _ environment: [String: String] = [:], detectsTruncation: Bool = false,
+    for question: [UInt8], _ environment: [String: String] = [:],
     didSurvive: (KilledCommand) -> Void = { _ in }
   ) throws(AnswerFailure) -> (bytes: [UInt8], isTruncated: Bool) {
     var output: [UInt8] = []
@@ -104,7 +98,6 @@ struct AnswerProgram: Sendable {
       if output.count > Self.outputLimit { fault = "it printed more than \(Self.outputLimit) bytes" }
     }
     if let fault {
-      guard detectsTruncation else { throw AnswerFailure(description: fault) }
       warn("the reply of the --answer command was truncated to \(limit) bytes: \(fault)")
       return (Array(output.prefix(limit)), true)
     }

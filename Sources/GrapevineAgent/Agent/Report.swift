@@ -143,7 +143,7 @@ enum Report {
     }
   }
 
-  static func event(_ event: Event, cause: GapCause?, _ output: inout JSONWriter) {
+  static func event(_ event: Event, sender: String?, _ output: inout JSONWriter) {
     output.object { object in
       switch event {
       case .lifecycle(let state):
@@ -163,13 +163,13 @@ enum Report {
       case .versionMismatch(let endpoint):
         object.field("event", "versionMismatch")
         object.field("address", endpoint.text)
-      case .gap(let origin, let first, let last, let missing, _):
+      case .gap(let origin, let first, let last, let missing, let cause):
         object.field("event", "gap")
         object.field("sender", origin.description)
         object.field("first", first)
         object.field("last", last)
         object.field("missing", missing)
-        object.field("remedy", remedy(for: cause))
+        object.field("remedy", remedy(for: cause, sender: sender))
       case .orderGap(let origin, let sequence, let missing, let missingSequence):
         object.field("event", "orderGap")
         object.field("sender", origin.description)
@@ -192,20 +192,23 @@ enum Report {
 
   /// Returns the event as text for people; nil when the error on exit reports the same.
   ///
-  /// - Parameter name: Finds a member's name; nil for one without a name, or with a name that is not known yet.
-  static func text(_ event: Event, cause: GapCause?, name: (MemberID) -> String?) -> String? {
-    guard let cause else { return event == .joinFailed ? nil : event.text(name: name) }
-    return "\(event.text { name($0) ?? cause.sender.map(Terminal.printable) }); \(remedy(for: cause))"
+  /// - Parameters:
+  ///   - sender: The name of a gap's sender.
+  ///   - name: Finds a member's name; nil for one without a name, or with a name that is not known yet.
+  static func text(_ event: Event, sender: String?, name: (MemberID) -> String?) -> String? {
+    guard case .gap(_, _, _, _, let cause) = event else {
+      return event == .joinFailed ? nil : event.text(name: name)
+    }
+    return
+      "\(event.text { name($0) ?? sender.map(Terminal.printable) }); \(remedy(for: cause, sender: sender))"
   }
 
-  typealias GapCause = (sender: String?, wasEvicted: Bool, isReaderSlow: Bool)
-
-  private static func remedy(for cause: GapCause?) -> String {
-    if cause?.isReaderSlow == true {
-      return "speed up the reader of standard output, or raise --keep and --memory"
+  private static func remedy(for cause: GapCause, sender: String?) -> String {
+    switch cause {
+    case .unread: "speed up the reader of standard output, or raise --keep and --memory"
+    case .evicted: "to cover outages of up to five minutes, raise --keep on the other members"
+    case .unavailable:
+      "look for a crash or partition of \(sender.map(Terminal.printable) ?? "the sender"), or for members that have restarted without --data; a large message may exceed --message-limit or --memory"
     }
-    return cause?.wasEvicted == true
-      ? "to cover outages of up to five minutes, raise --keep on the other members"
-      : "look for a crash or partition of \(cause?.sender.map(Terminal.printable) ?? "the sender"), or for members that have restarted without --data; a large message may exceed --message-limit or --memory"
   }
 }

@@ -37,11 +37,11 @@ extension ControlRequest {
     _ event: Event, _ level: LogLevel, _ listeners: Listeners, _ answer: ControlAnswer
   ) async throws {
     guard event.level <= level else { return }
-    let (names, cause): (MemberNames, Report.GapCause?) = (
-      listeners.names, await listeners.node.cause(ofGap: event)
+    let (names, sender): (MemberNames, String?) = (
+      listeners.names, await listeners.node.sender(ofGap: event)
     )
     for run in event.runs { _ = await names.label(of: run) }
-    guard let text = Report.text(event, cause: cause, name: { names.known($0)?.name }) else { return }
+    guard let text = Report.text(event, sender: sender, name: { names.known($0)?.name }) else { return }
     try await answer.send { line(event.level, text, &$0) }
   }
 

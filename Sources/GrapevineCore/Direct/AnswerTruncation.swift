@@ -30,7 +30,7 @@ extension DirectMessages {
     payload(slot).copyBytes(from: upload.bytes.prefix(payloadLimit))
     outgoing[slot].length = UInt16(truncatingIfNeeded: payloadLimit)
     outgoing[slot].isLong = false
-    outgoing[slot].isTruncated = message.call & SayHeader.detectsTruncation != 0
+    outgoing[slot].isTruncated = true
   }
 }
 

@@ -48,7 +48,6 @@ extension DirectMessages {
     guard isWanted(record, now: now, counters: &counters) else { return true }
     if let question = arrival.question {
       record.call = calls.open(question, now: now, counters: &counters)
-      record.detectsTruncation = question.detectsTruncation
     }
     if record.isTruncated { effects.add(Notice(.answerTruncated, member: record.run)) }
     effects.direct.append(record, payload: payload, body: body)

@@ -131,7 +131,7 @@ extension Node {
     if open.spread > 0 {
       draft.delay = UInt64(direct.generator.below(Int(clamping: open.spread)))
     }
-    draft.isTruncated = truncation.isTruncated && open.detectsTruncation
+    draft.isTruncated = truncation.isTruncated
     if truncation.allowsFallback {
       // The waits between attempts double, so the attempt after a third of the time is still early enough.
       draft.fallbackAt = now + draft.delay + min(open.until.since(now), direct.patience) / 3

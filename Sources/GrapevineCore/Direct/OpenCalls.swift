@@ -12,9 +12,6 @@ struct Question: BitwiseCopyable {
   /// The maximum random delay of the answer, so that not all answers arrive at once.
   var spread: Nanoseconds
 
-  /// Whether the asker can be told that an answer is truncated.
-  var detectsTruncation: Bool { call & SayHeader.detectsTruncation != 0 }
-
   init(asker: UInt64, run: UInt64, call: UInt64, until: Instant, spread: Nanoseconds) {
     self.asker = asker
     self.run = run

@@ -26,8 +26,6 @@ public struct DirectBuffer: ~Copyable {
     public var call: UInt64
     /// Whether it is an answer of which the sender, an agent, has sent only the beginning.
     public var isTruncated: Bool = false
-    /// Whether it is a question whose asker can be told that an answer is truncated.
-    package var detectsTruncation: Bool = false
     /// Whether it is a question of an agent to agents.
     package var isInquiry = false
     /// Whether it is a message between actor systems.

@@ -93,8 +93,7 @@ struct SayHeader {
   static let overhead = Frame.memberHeader + 1 + 10 + 1 + 1 + 10 + 5 + 3
   /// The longest timeout for an answer: a day, in milliseconds.
   static let lifetimeLimit: UInt64 = 86_400_000
-  /// The bit of a question's `call` that says that the asker understands `isTruncated`. Releases up to 0.8.0
-  /// drop an answer with that flag. Their own calls have 32 bits, and they repeat any call in their answers.
+  /// The bit that every question's `call` has. Without it, 0.9.0 would not mark a truncated answer.
   static var detectsTruncation: UInt64 { 1 << 32 }
 
   init(number: UInt64, behind: UInt64, purpose: DirectPurpose, isTagged: Bool, call: UInt64, lifetime: UInt64)

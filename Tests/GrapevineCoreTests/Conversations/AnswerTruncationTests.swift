@@ -20,20 +20,11 @@ import Testing
     world.run(2_000)
   }
 
-  /// Returns the handle of a new question. An asker before 0.9.0 chooses a call of 32 bits.
-  private func ask(isOld: Bool = false) throws -> UInt64 {
-    let until = world.now + 5_000_000_000
-    guard !isOld else {
-      asker.node.direct.calls.ask(7, until: until, now: world.now)
-      let question = Question(
-        asker: asker.node.membership.own.id, run: asker.id.value, call: 7, until: until, spread: 0)
-      var counters = Counters()
-      return answerer.node.direct.calls.open(question, now: world.now, counters: &counters)
-    }
+  /// Returns the handle of a new question.
+  private func ask() throws -> UInt64 {
     try world.ask(from: asker, seconds: 5)
     world.run(100)
     try #require(answerer.effects.direct.count == 1)
-    #expect(answerer.effects.direct.record(0).detectsTruncation)
     return answerer.effects.direct.record(0).call
   }
 
@@ -54,16 +45,15 @@ import Testing
     #expect(asker.notices.count { $0.kind == .answerTruncated } == (isTruncated ? 1 : 0))
   }
 
-  @Test(arguments: [10, 50_000], [false, true])
-  func `the flag is sent only to an asker that understands it`(length: Int, isOld: Bool) throws {
-    try answer(ask(isOld: isOld), length: length, AnswerTruncation(isTruncated: true, allowsFallback: true))
-    try expectAnswer(length: length, isTruncated: !isOld)
+  @Test(arguments: [10, 50_000])
+  func `the asker learns that an answer is truncated`(length: Int) throws {
+    try answer(ask(), length: length, AnswerTruncation(isTruncated: true, allowsFallback: true))
+    try expectAnswer(length: length, isTruncated: true)
   }
 
-  @Test(arguments: [false, true])
-  func `an asker that refuses a long answer receives its beginning in time`(isOld: Bool) throws {
-    try answer(ask(isOld: isOld), length: 100_001, AnswerTruncation(allowsFallback: true))
-    try expectAnswer(length: Configuration().directLimit, isTruncated: !isOld)
+  @Test func `an asker that refuses a long answer receives its beginning in time`() throws {
+    try answer(ask(), length: 100_001, AnswerTruncation(allowsFallback: true))
+    try expectAnswer(length: Configuration().directLimit, isTruncated: true)
   }
 
   @Test func `the answers of programs are never truncated`() throws {
