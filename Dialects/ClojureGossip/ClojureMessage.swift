@@ -9,7 +9,7 @@ import GrapevineCore
 import GrapevineDialect
 
 /// A message.
-public enum ClojureMessage: Equatable, Sendable {
+package enum ClojureMessage: Equatable, Sendable {
   /// The sender subscribes.
   case initial
   /// A subscription that is passed on, with the subscriber.
@@ -25,21 +25,21 @@ public enum ClojureMessage: Equatable, Sendable {
 }
 
 /// A message as it stands in a datagram, with the pieces that originals pass over.
-public struct ClojureDatagram: Equatable, Sendable {
+package struct ClojureDatagram: Equatable, Sendable {
   /// The message.
-  public var message: ClojureMessage
+  package var message: ClojureMessage
   /// The pieces between the word and the last one, and after a word without an argument; originals do not look at
   /// them.
-  public var notes: [[UInt8]]
+  package var notes: [[UInt8]]
 
   /// Creates a datagram.
-  public init(_ message: ClojureMessage, notes: [[UInt8]] = []) {
+  package init(_ message: ClojureMessage, notes: [[UInt8]] = []) {
     (self.message, self.notes) = (message, notes)
   }
 }
 
 /// Why a datagram is no message.
-public enum ClojureWireError: Error, Equatable, Sendable {
+package enum ClojureWireError: Error, Equatable, Sendable {
   /// The first word is none of the six.
   case wordUnknown
   /// It is not UTF-8.
@@ -50,12 +50,12 @@ public enum ClojureWireError: Error, Equatable, Sendable {
 
 extension ClojureDatagram {
   /// The longest datagram, in bytes: the buffer in the original's README takes no more.
-  public static var lengthLimit: Int { 512 }
+  package static var lengthLimit: Int { 512 }
   /// The longest payload, in bytes.
-  public static var payloadLimit: Int { lengthLimit - 8 }
+  package static var payloadLimit: Int { lengthLimit - 8 }
 
   /// Reads a datagram.
-  public init(reading bytes: UnsafeRawBufferPointer) throws(ClojureWireError) {
+  package init(reading bytes: UnsafeRawBufferPointer) throws(ClojureWireError) {
     let pieces = Self.pieces(of: Array(bytes))
     guard let word = pieces.first else { throw .wordUnknown }
     let notes = Array(pieces.dropFirst())
@@ -78,7 +78,7 @@ extension ClojureDatagram {
   }
 
   /// The datagram's bytes.
-  public var bytes: [UInt8] {
+  package var bytes: [UInt8] {
     let (word, argument): (String, [UInt8]?) =
       switch message {
       case .initial: ("initial", nil)

@@ -26,6 +26,7 @@ import GrapevineTransport
 /// ```
 public actor Bridge {
   /// An event of a bridge.
+  @nonexhaustive
   public enum Event: Sendable, Equatable {
     /// A message was carried from one side to another.
     case carried(BridgeMessage, from: String, to: String)

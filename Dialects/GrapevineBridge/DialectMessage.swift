@@ -16,6 +16,7 @@ public struct DialectMessage: Sendable, Equatable {
 }
 
 /// Why a peer of another system could not join.
+@nonexhaustive
 public enum DialectNodeError: Error, Equatable, Sendable {
   /// No contact answered in all attempts.
   case noContactAnswered

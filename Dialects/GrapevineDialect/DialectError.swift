@@ -3,6 +3,7 @@
 import GrapevineCore
 
 /// An error of a peer of another system.
+@nonexhaustive
 public enum DialectError: Error, Equatable, Sendable {
   /// It is joining, a member, or gone already.
   case alreadyJoined

@@ -6,7 +6,7 @@ import GrapevineCore
 ///
 /// It keeps the bytes themselves and not hashes of them, so that no forged message can hide another. When it is full,
 /// the string that was not heard for longest makes room.
-public struct RecentTexts: Sendable {
+package struct RecentTexts: Sendable {
   private var heard: [[UInt8]: Instant] = [:]
   /// The strings by the time that they were queued; those heard since are queued anew when they come up.
   private var queue: [(text: [UInt8], at: Instant)] = []
@@ -19,16 +19,16 @@ public struct RecentTexts: Sendable {
   /// - Parameters:
   ///   - lifetime: Nanoseconds for which a string is known after it was heard.
   ///   - limit: Strings it holds at most; at least 1.
-  public init(lifetime: Nanoseconds, limit: Int) {
+  package init(lifetime: Nanoseconds, limit: Int) {
     self.lifetime = lifetime
     self.limit = max(1, limit)
   }
 
   /// The number of strings held.
-  public var count: Int { heard.count }
+  package var count: Int { heard.count }
 
   /// Whether the string was heard of late.
-  public func contains(_ text: [UInt8], now: Instant) -> Bool {
+  package func contains(_ text: [UInt8], now: Instant) -> Bool {
     guard let at = heard[text] else { return false }
     return now.since(at) < lifetime
   }
@@ -37,7 +37,7 @@ public struct RecentTexts: Sendable {
   ///
   /// - Returns: Whether it was not known.
   @discardableResult
-  public mutating func insert(_ text: [UInt8], now: Instant) -> Bool {
+  package mutating func insert(_ text: [UInt8], now: Instant) -> Bool {
     forget(now: now)
     if heard.updateValue(now, forKey: text) != nil { return false }
     queue.append((text, now))

@@ -16,9 +16,9 @@ import GrapevineDialect
 public struct PittacusEngine: ~Copyable, DialectEngine {
   let configuration: PittacusConfiguration
   /// This peer's record, as others know it.
-  public let identity: PittacusMember
+  package let identity: PittacusMember
   /// The originator that its messages name.
-  public internal(set) var messageID: PittacusID
+  package internal(set) var messageID: PittacusID
   /// Whether it receives at all addresses of its host. Then each other peer is told the address that it can reach.
   let isEverywhere: Bool
   /// Where other hosts reach a peer that receives everywhere; nil until somebody says so.

@@ -6,7 +6,7 @@ extension ZGossipEngine {
   /// Whether the other end of a connection has all that is here, as far as that can be known: one of ours said that its
   /// map is the same; a server of the original answered behind all tuples, or was sent those that came since it was last
   /// asked.
-  public func isSettled(_ slot: Int, now: Instant) -> Bool {
+  package func isSettled(_ slot: Int, now: Instant) -> Bool {
     guard slot >= 0, slot < links.count else { return true }
     let link = links[slot]
     switch link.peer {
@@ -24,7 +24,7 @@ extension ZGossipEngine {
   ///
   /// - Returns: Whether it was asked; a server that still owes an answer, or will get all tuples again, is not.
   @discardableResult
-  public mutating func ask(_ slot: Int, now: Instant) -> Bool {
+  package mutating func ask(_ slot: Int, now: Instant) -> Bool {
     guard slot >= 0, slot < links.count else { return false }
     let link = links[slot]
     switch link.peer {

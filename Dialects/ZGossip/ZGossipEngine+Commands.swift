@@ -17,7 +17,7 @@ extension ZGossipEngine {
   /// - Returns: Whether it is another tuple than before.
   /// - Throws: `ZGossipError`; nothing changed.
   @discardableResult
-  public mutating func publish(
+  package mutating func publish(
     _ value: UnsafeRawBufferPointer, at key: UnsafeRawBufferPointer, lifetime: TupleLifetime = .permanent,
     if condition: TupleCondition? = nil, now: Instant, into changes: inout ChangeBuffer
   ) throws(ZGossipError) -> Bool {
@@ -42,7 +42,7 @@ extension ZGossipEngine {
   ///
   /// - Returns: Whether there was one.
   /// - Throws: `ZGossipError`; nothing changed.
-  public mutating func unpublish(
+  package mutating func unpublish(
     _ key: UnsafeRawBufferPointer, if condition: TupleCondition? = nil, now: Instant,
     into changes: inout ChangeBuffer
   ) throws(ZGossipError) -> Bool {
@@ -60,7 +60,7 @@ extension ZGossipEngine {
   ///
   /// - Returns: Whether it was news.
   /// - Throws: `ZGossipError`; nothing changed.
-  public mutating func merge(
+  package mutating func merge(
     _ stored: StoredTuple, now: Instant, into changes: inout ChangeBuffer
   ) throws(ZGossipError) -> Bool {
     let before = changes.count
@@ -75,28 +75,28 @@ extension ZGossipEngine {
   }
 
   /// The number of tuples: zgossip's STATUS.
-  public var status: Int { replica.tupleCount }
+  package var status: Int { replica.tupleCount }
 
   /// The tuple of a key; nil when there is none.
-  public func tuple(at key: UnsafeRawBufferPointer) -> Tuple? { replica.tuple(at: key) }
+  package func tuple(at key: UnsafeRawBufferPointer) -> Tuple? { replica.tuple(at: key) }
 
   /// The tuple of a key, or the memory of its removal; nil when there is neither.
-  public func storedTuple(at key: UnsafeRawBufferPointer) -> StoredTuple? { replica.storedTuple(at: key) }
+  package func storedTuple(at key: UnsafeRawBufferPointer) -> StoredTuple? { replica.storedTuple(at: key) }
 
   /// All tuples and memories of removals, in no order.
-  public func storedTuples() -> [StoredTuple] { replica.storedTuples() }
+  package func storedTuples() -> [StoredTuple] { replica.storedTuples() }
 
   /// The tuples with keys that begin with `prefix`, in order of their keys.
-  public func tuples(prefix: [UInt8] = []) -> [Tuple] { replica.tuples(prefix: prefix) }
+  package func tuples(prefix: [UInt8] = []) -> [Tuple] { replica.tuples(prefix: prefix) }
 
   /// The number of removals that are remembered.
-  public var tombstoneCount: Int { replica.tombstoneCount }
+  package var tombstoneCount: Int { replica.tombstoneCount }
 
   /// A hash of the map. Nodes of ours with the same map have the same number.
-  public var fingerprint: UInt64 { replica.fingerprint }
+  package var fingerprint: UInt64 { replica.fingerprint }
 
   /// Counters of the exchange between nodes of ours.
-  public var replicaCounters: Counters { replica.counters }
+  package var replicaCounters: Counters { replica.counters }
 
   /// The updates that were sent to other replicas.
   package var newsSent: UInt64 { replica.newsCounters.sent }

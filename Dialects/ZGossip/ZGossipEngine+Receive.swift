@@ -12,7 +12,7 @@ extension ZGossipEngine {
   ///   - slot: The number of the connection.
   ///   - now: The present.
   ///   - changes: Takes the changed tuples.
-  public mutating func receive(
+  package mutating func receive(
     _ message: UnsafeRawBufferPointer, parts: Int = 1, peer: MemberID?, from slot: Int, now: Instant,
     into changes: inout ChangeBuffer
   ) -> ZGossipVerdict {

@@ -11,7 +11,7 @@ extension ZGossipEngine {
   ///   - buffer: Of at least `messageLimit` bytes.
   ///   - now: The present.
   /// - Returns: Its length; 0 when there is none now.
-  public mutating func write(
+  package mutating func write(
     _ slot: Int, into buffer: UnsafeMutableRawBufferPointer, now: Instant
   ) -> Int {
     guard slot >= 0, slot < links.count, buffer.count >= messageLimit else { return 0 }

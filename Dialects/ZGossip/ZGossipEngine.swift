@@ -6,7 +6,7 @@
 import GrapevineCore
 
 /// The outcome of a message.
-public enum ZGossipVerdict: Sendable {
+package enum ZGossipVerdict: Sendable {
   /// It was taken, or means nothing.
   case fine
   /// It is none, and was counted; the connection goes on.
@@ -22,7 +22,7 @@ public enum ZGossipVerdict: Sendable {
 ///
 /// Changes of tuples go to a `ChangeBuffer`: a `published` change is zgossip's DELIVER. When the buffer is more than
 /// half full, the driver must carry changes out before it passes more messages in.
-public struct ZGossipEngine: ~Copyable {
+package struct ZGossipEngine: ~Copyable {
   private(set) var configuration: ZGossipConfiguration
   let identity: MemberID
   var replica: TupleReplica
@@ -40,9 +40,9 @@ public struct ZGossipEngine: ~Copyable {
   let hashKey: SecretKey
 
   /// The counters since the start.
-  public internal(set) var counters = ZGossipCounters()
+  package internal(set) var counters = ZGossipCounters()
   /// The bytes that a buffer for `write` must have.
-  public let messageLimit: Int
+  package let messageLimit: Int
 
   /// Where present values came from, beside links. Chosen here: beyond the numbers of links.
   static var own: UInt32 { .max }
@@ -54,7 +54,7 @@ public struct ZGossipEngine: ~Copyable {
   ///   - configuration: Its limits; call `validate` on it before.
   ///   - identity: Random, another one for each run.
   ///   - seed: Decides every random choice.
-  public init(configuration: ZGossipConfiguration, identity: MemberID, seed: UInt64) {
+  package init(configuration: ZGossipConfiguration, identity: MemberID, seed: UInt64) {
     self.configuration = configuration
     self.identity = identity
     var generator = Generator(seed: seed)
@@ -73,17 +73,17 @@ public struct ZGossipEngine: ~Copyable {
   private static var batchBytes: Int { 64 << 10 }
 
   /// Sets the time of day, in milliseconds since 1970 (UTC); to be called at about every step.
-  public mutating func setTimeOfDay(milliseconds: UInt64, now: Instant) {
+  package mutating func setTimeOfDay(milliseconds: UInt64, now: Instant) {
     replica.setTimeOfDay(milliseconds: milliseconds, now: now)
   }
 
   /// Makes a buffer fit for this node's changes; to be done once for each buffer.
-  public func prepare(_ changes: inout ChangeBuffer) { changes.valueKey = hashKey }
+  package func prepare(_ changes: inout ChangeBuffer) { changes.valueKey = hashKey }
 
   /// Changes after how long a silent client is forgotten by servers of other systems.
   ///
   /// - Throws: `ConfigurationError` for a time out of its limits, and nothing changed.
-  public mutating func setTimeout(_ timeout: Duration, now: Instant) throws(ConfigurationError) {
+  package mutating func setTimeout(_ timeout: Duration, now: Instant) throws(ConfigurationError) {
     var changed = configuration
     changed.timeout = timeout
     try changed.validate()
@@ -102,7 +102,7 @@ public struct ZGossipEngine: ~Copyable {
   ///   - isLocal: It is inside of this process, where only nodes of ours are.
   ///   - now: The present.
   /// - Returns: Its number; nil when there are as many as there may be, which is counted.
-  public mutating func open(_ role: ZGossipRole, isLocal: Bool = false, now: Instant) -> Int? {
+  package mutating func open(_ role: ZGossipRole, isLocal: Bool = false, now: Instant) -> Int? {
     for slot in 0..<links.count where links[slot].peer == .none {
       var link = ZGossipLink()
       link.peer = .unknown
@@ -120,7 +120,7 @@ public struct ZGossipEngine: ~Copyable {
   }
 
   /// Notes that a connection is no more.
-  public mutating func close(_ slot: Int, now: Instant) {
+  package mutating func close(_ slot: Int, now: Instant) {
     guard slot >= 0, slot < links.count else { return }
     release(slot, now: now)
     links[slot] = ZGossipLink()
@@ -128,7 +128,7 @@ public struct ZGossipEngine: ~Copyable {
   }
 
   /// Whether the other end of a connection is one of ours; nil while that is not known.
-  public func isOurs(_ slot: Int) -> Bool? {
+  package func isOurs(_ slot: Int) -> Bool? {
     switch links[slot].peer {
     case .replica: true
     case .original: false
@@ -144,7 +144,7 @@ public struct ZGossipEngine: ~Copyable {
   // MARK: Time
 
   /// Does the work that is due.
-  public mutating func advance(now: Instant, into changes: inout ChangeBuffer) {
+  package mutating func advance(now: Instant, into changes: inout ChangeBuffer) {
     let before = changes.count
     replica.advance(now: now, into: &changes)
     note(changes, from: before, now: now)
@@ -162,7 +162,7 @@ public struct ZGossipEngine: ~Copyable {
   }
 
   /// When `advance` must be called; `write` is to be asked after every call, too.
-  public var nextDeadline: Instant {
+  package var nextDeadline: Instant {
     var deadline = replica.nextDeadline
     for slot in 0..<linksUsed where links[slot].peer != .none {
       deadline = min(deadline, min(links[slot].nextAt, links[slot].passAt))

@@ -3,6 +3,7 @@
 import GrapevineCore
 
 /// Why a tuple was not published or removed.
+@nonexhaustive
 public enum ZGossipError: Error, Equatable, Sendable, CustomStringConvertible {
   /// Key or value has a NUL: originals would cut it there, and end with another tuple.
   case containsNUL

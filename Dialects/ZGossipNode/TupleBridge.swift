@@ -10,6 +10,7 @@ import GrapevineCore
 /// A bridge of tuples between a cluster of ours and a network of zgossip.
 public actor TupleBridge {
   /// An event of a bridge.
+  @nonexhaustive
   public enum Event: Sendable, Equatable {
     /// A tuple, or its removal, was carried to a side.
     case carried(key: [UInt8], to: Side)

@@ -1,6 +1,7 @@
 // Errors of a node.
 
 /// An error of a node's call, besides those of ZeroMQ, the engine and ZPL.
+@nonexhaustive
 public enum ZGossipNodeError: Error, Equatable, Sendable, CustomStringConvertible {
   /// The node was closed.
   case closed

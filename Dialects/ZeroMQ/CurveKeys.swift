@@ -91,12 +91,12 @@ public struct CurveKeys: Hashable, Sendable {
 }
 
 /// Bytes as printable text.
-public enum Z85 {
+package enum Z85 {
   private static let digits = Array(
     "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ.-:+=^!/*?&<>()[]{}@%$#".utf8)
 
   /// The text of bytes. Their number must be a multiple of four; a remainder is left out.
-  public static func encode(_ bytes: [UInt8]) -> String {
+  package static func encode(_ bytes: [UInt8]) -> String {
     var text: [UInt8] = []
     text.reserveCapacity(bytes.count / 4 * 5)
     for start in stride(from: 0, to: bytes.count / 4 * 4, by: 4) {
@@ -107,7 +107,7 @@ public enum Z85 {
   }
 
   /// The bytes of a text; nil when it is none of Z85.
-  public static func decode(_ text: String) -> [UInt8]? {
+  package static func decode(_ text: String) -> [UInt8]? {
     let characters = Array(text.utf8)
     guard characters.count % 5 == 0 else { return nil }
     var bytes: [UInt8] = []

@@ -4,6 +4,7 @@ import CGrapevineZeroMQ
 import GrapevinePlatform
 
 /// Why a socket, a context or a key could not be made or used; nothing has changed when it is thrown.
+@nonexhaustive
 public enum ZeroMQError: Error, Equatable, Sendable, CustomStringConvertible {
   /// The endpoint could not be understood, or its host not resolved.
   case badEndpoint(String)

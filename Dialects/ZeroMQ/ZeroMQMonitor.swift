@@ -7,7 +7,7 @@ import CGrapevineZeroMQ
 import Synchronization
 
 /// Something that happened to a connection or a binding.
-public enum ZeroMQMonitorEvent: Equatable, Sendable {
+package enum ZeroMQMonitorEvent: Equatable, Sendable {
   /// A connection is being made, or will be tried again after a pause.
   case connecting
   /// A connection was made; the handshake follows.
@@ -29,7 +29,7 @@ public enum ZeroMQMonitorEvent: Equatable, Sendable {
 }
 
 /// Why a handshake failed.
-public enum ZeroMQHandshakeFailure: Equatable, Sendable, CustomStringConvertible {
+package enum ZeroMQHandshakeFailure: Equatable, Sendable, CustomStringConvertible {
   /// The two ends want different security.
   case mechanism
   /// A key is wrong.
@@ -42,7 +42,7 @@ public enum ZeroMQHandshakeFailure: Equatable, Sendable, CustomStringConvertible
   case system(Int32)
 
   /// The reason in words.
-  public var description: String {
+  package var description: String {
     switch self {
     case .mechanism: "the two ends want different security: one CURVE, the other none"
     case .cryptography: "a key is wrong"
@@ -54,9 +54,9 @@ public enum ZeroMQHandshakeFailure: Equatable, Sendable, CustomStringConvertible
 }
 
 /// Watches the connections of one socket over `tcp` and `ipc`; `inproc` has no such events.
-public final class ZeroMQMonitor {
+package final class ZeroMQMonitor {
   /// The socket that tells; for a poller.
-  public let socket: ZeroMQSocket
+  package let socket: ZeroMQSocket
   private let watched: ZeroMQSocket
   private var isStopped = false
 
@@ -65,7 +65,7 @@ public final class ZeroMQMonitor {
   /// Starts to watch; used by the thread that uses the socket.
   ///
   /// - Throws: `tooManySockets` or `system`.
-  public init(_ watched: ZeroMQSocket) throws(ZeroMQError) {
+  package init(_ watched: ZeroMQSocket) throws(ZeroMQError) {
     let number = Self.number.add(1, ordering: .relaxed).newValue
     let name = "inproc://grapevine-monitor-\(number)"
     guard zmq_socket_monitor(watched.handle, name, ZMQ_EVENT_ALL) == 0 else {
@@ -94,7 +94,7 @@ public final class ZeroMQMonitor {
   /// The next event; nil when none waits.
   ///
   /// - Throws: `terminated` or `system`.
-  public func next() throws(ZeroMQError) -> ZeroMQMonitorEvent? {
+  package func next() throws(ZeroMQError) -> ZeroMQMonitorEvent? {
     guard try socket.receive() != nil else { return nil }
     let message = socket.message
     guard message.count >= 6 else { return .other(0) }

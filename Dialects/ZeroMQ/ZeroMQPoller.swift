@@ -6,17 +6,17 @@ import CGrapevineZeroMQ
 import GrapevinePlatform
 
 /// Says which of several sockets may have something new.
-public final class ZeroMQPoller {
+package final class ZeroMQPoller {
   /// Readable while a watched socket may have something new.
-  public let descriptor: Int32
+  package let descriptor: Int32
 
   /// Sockets that `ready` tells at once at most.
-  public static let eventLimit = 64
+  package static let eventLimit = 64
 
   /// Opens a poller that watches nothing yet.
   ///
   /// - Throws: `tooManySockets` or `system`.
-  public init() throws(ZeroMQError) {
+  package init() throws(ZeroMQError) {
     #if canImport(Darwin)
       descriptor = kqueue()
       if descriptor >= 0 { _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC) }
@@ -34,7 +34,7 @@ public final class ZeroMQPoller {
   ///   - socket: The socket.
   ///   - tag: The tag that `ready` returns for it.
   /// - Throws: `tooManySockets` or `system`.
-  public func add(_ socket: ZeroMQSocket, tag: UInt32) throws(ZeroMQError) {
+  package func add(_ socket: ZeroMQSocket, tag: UInt32) throws(ZeroMQError) {
     let watched = try socket.descriptor
     #if canImport(Darwin)
       var change = kevent()
@@ -53,7 +53,7 @@ public final class ZeroMQPoller {
   }
 
   /// Watches a socket no longer.
-  public func remove(_ socket: ZeroMQSocket) {
+  package func remove(_ socket: ZeroMQSocket) {
     guard let watched = try? socket.descriptor else { return }
     #if canImport(Darwin)
       var change = kevent()
@@ -76,7 +76,7 @@ public final class ZeroMQPoller {
   ///   - body: Told the tags.
   /// - Returns: How many there were.
   @discardableResult
-  public func ready(within milliseconds: Int32 = 0, _ body: (UInt32) -> Void) -> Int {
+  package func ready(within milliseconds: Int32 = 0, _ body: (UInt32) -> Void) -> Int {
     #if canImport(Darwin)
       return withUnsafeTemporaryAllocation(of: kevent.self, capacity: Self.eventLimit) { events in
         var limit = timespec(

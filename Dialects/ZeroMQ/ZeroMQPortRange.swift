@@ -3,16 +3,16 @@
 /// A range of TCP ports in an endpoint: `tcp://host:*` is the first free one from 49152 (RFC 6335, section 6) up, as
 /// CZMQ takes it, `tcp://host:!` one by chance; `[a-b]` behind either gives another range, of which either end may be
 /// left out.
-public struct ZeroMQPortRange: Equatable, Sendable {
+package struct ZeroMQPortRange: Equatable, Sendable {
   /// The endpoint up to the port, with the colon.
-  public var prefix: String
+  package var prefix: String
   /// The ports.
-  public var range: ClosedRange<UInt16>
+  package var range: ClosedRange<UInt16>
   /// Whether the first port to try is drawn.
-  public var isRandom: Bool
+  package var isRandom: Bool
 
   /// Reads an endpoint; nil when it names no range of ports, or not one of these forms.
-  public init?(_ endpoint: String) {
+  package init?(_ endpoint: String) {
     let bytes = Array(endpoint.utf8)
     guard endpoint.hasPrefix("tcp://") else { return nil }
     var end = bytes.count
@@ -49,7 +49,7 @@ public struct ZeroMQPortRange: Equatable, Sendable {
   /// The ports in the order in which they are tried, each once.
   ///
   /// - Parameter draw: A random number, used when the order starts by chance.
-  public func ports(startingAt draw: UInt16) -> some Sequence<UInt16> {
+  package func ports(startingAt draw: UInt16) -> some Sequence<UInt16> {
     let count = Int(range.upperBound) - Int(range.lowerBound) + 1
     let start = isRandom ? Int(draw) % count : 0
     let lower = Int(range.lowerBound)

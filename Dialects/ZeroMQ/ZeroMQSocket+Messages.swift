@@ -5,7 +5,7 @@
 import CGrapevineZeroMQ
 
 /// The outcome of sending a message.
-public enum ZeroMQSending: Sendable {
+package enum ZeroMQSending: Sendable {
   /// It is on its way.
   case sent
   /// The connection has no room for now.
@@ -21,7 +21,7 @@ extension ZeroMQSocket {
   ///   - message: Its bytes.
   ///   - peer: The receiver's routing id, on a ROUTER with `setRouterMandatory` only.
   /// - Throws: `terminated` or `system`.
-  public func send(
+  package func send(
     _ message: UnsafeRawBufferPointer, to peer: UnsafeRawBufferPointer? = nil
   ) throws(ZeroMQError) -> ZeroMQSending {
     if let peer {
@@ -33,7 +33,7 @@ extension ZeroMQSocket {
   }
 
   /// Sends a message of several parts, or nothing of it; see `send`.
-  public func send(parts: [[UInt8]]) throws(ZeroMQError) -> ZeroMQSending {
+  package func send(parts: [[UInt8]]) throws(ZeroMQError) -> ZeroMQSending {
     for (index, part) in parts.enumerated() {
       let isLast = index == parts.count - 1
       let flags = isLast ? ZMQ_DONTWAIT : ZMQ_DONTWAIT | ZMQ_SNDMORE
@@ -66,7 +66,7 @@ extension ZeroMQSocket {
   ///
   /// - Returns: The number of parts, without a ROUTER's routing id; nil when nothing waits.
   /// - Throws: `terminated` or `system`.
-  public func receive() throws(ZeroMQError) -> Int? {
+  package func receive() throws(ZeroMQError) -> Int? {
     if kind == .router {
       guard try receivePart(sender) else { return nil }
       guard zmq_msg_more(sender) != 0, try receivePart(sender + 1) else { return 0 }
@@ -85,25 +85,25 @@ extension ZeroMQSocket {
   }
 
   /// The first part of the message received last; valid until the next is received.
-  public var message: UnsafeRawBufferPointer {
+  package var message: UnsafeRawBufferPointer {
     UnsafeRawBufferPointer(start: zmq_msg_data(sender + 1), count: zmq_msg_size(sender + 1))
   }
 
   /// The routing id of the last message's sender, on a ROUTER; valid until the next message is received.
-  public var peer: UnsafeRawBufferPointer {
+  package var peer: UnsafeRawBufferPointer {
     UnsafeRawBufferPointer(start: zmq_msg_data(sender), count: zmq_msg_size(sender))
   }
 
   /// A property that the last message's sender told in its handshake; nil when it did not.
   ///
   /// - Parameter name: A property of the sender's, or of the library's: `Peer-Address`, `Socket-Type`, `User-Id`.
-  public func metadata(_ name: String) -> String? {
+  package func metadata(_ name: String) -> String? {
     zmq_msg_gets(sender + 1, name).map { String(cString: $0) }
   }
 
   /// The descriptor of the connection that the message received last came over; nil over `inproc`. The library uses a
   /// descriptor again when its connection is lost.
-  public var sourceDescriptor: Int32? { metadata("__fd").flatMap { Int32($0) } }
+  package var sourceDescriptor: Int32? { metadata("__fd").flatMap { Int32($0) } }
 
   private func receivePart(_ part: UnsafeMutablePointer<zmq_msg_t>) throws(ZeroMQError) -> Bool {
     guard handle != nil else { throw .terminated }

@@ -4,65 +4,65 @@ import CGrapevineZeroMQ
 
 extension ZeroMQSocket {
   /// How long waiting messages are kept after `close`; nil for as long as the context lives.
-  public func setLinger(milliseconds: Int32?) throws(ZeroMQError) {
+  package func setLinger(milliseconds: Int32?) throws(ZeroMQError) {
     try set(ZMQ_LINGER, milliseconds ?? -1, "linger")
   }
 
   /// Messages that wait at most on either side of a connection, in each direction; 0 for no limit.
-  public func setHighWaterMark(sending: Int32, receiving: Int32) throws(ZeroMQError) {
+  package func setHighWaterMark(sending: Int32, receiving: Int32) throws(ZeroMQError) {
     try set(ZMQ_SNDHWM, sending, "send limit")
     try set(ZMQ_RCVHWM, receiving, "receive limit")
   }
 
   /// Whether a ROUTER says when it cannot send, in place of dropping the message.
-  public func setRouterMandatory(_ isMandatory: Bool) throws(ZeroMQError) {
+  package func setRouterMandatory(_ isMandatory: Bool) throws(ZeroMQError) {
     try set(ZMQ_ROUTER_MANDATORY, isMandatory ? 1 : 0, "router mandatory")
   }
 
   /// Whether messages wait for connections that are made, and are dropped with one that is lost.
-  public func setImmediate(_ isImmediate: Bool) throws(ZeroMQError) {
+  package func setImmediate(_ isImmediate: Bool) throws(ZeroMQError) {
     try set(ZMQ_IMMEDIATE, isImmediate ? 1 : 0, "immediate")
   }
 
   /// Asks the other end for a sign of life so often, and gives it up when none comes within the timeout; 0 for never.
-  public func setHeartbeat(intervalMilliseconds: Int32, timeoutMilliseconds: Int32) throws(ZeroMQError) {
+  package func setHeartbeat(intervalMilliseconds: Int32, timeoutMilliseconds: Int32) throws(ZeroMQError) {
     try set(ZMQ_HEARTBEAT_IVL, intervalMilliseconds, "heartbeat interval")
     try set(ZMQ_HEARTBEAT_TIMEOUT, timeoutMilliseconds, "heartbeat timeout")
   }
 
   /// The time that a handshake may take; 0 for no limit.
-  public func setHandshakeLimit(milliseconds: Int32) throws(ZeroMQError) {
+  package func setHandshakeLimit(milliseconds: Int32) throws(ZeroMQError) {
     try set(ZMQ_HANDSHAKE_IVL, milliseconds, "handshake interval")
   }
 
   /// The time between attempts to connect, which doubles up to `limit`; without, it stays.
-  public func setReconnect(milliseconds: Int32, limit: Int32 = 0) throws(ZeroMQError) {
+  package func setReconnect(milliseconds: Int32, limit: Int32 = 0) throws(ZeroMQError) {
     try set(ZMQ_RECONNECT_IVL, milliseconds, "reconnect interval")
     try set(ZMQ_RECONNECT_IVL_MAX, limit, "reconnect limit")
   }
 
   /// The longest part of a message, in bytes; the sender of a longer one is disconnected. Nil for no limit.
-  public func setMessageLimit(_ bytes: Int64?) throws(ZeroMQError) {
+  package func setMessageLimit(_ bytes: Int64?) throws(ZeroMQError) {
     var value = bytes ?? -1
     try set(ZMQ_MAXMSGSIZE, &value, MemoryLayout<Int64>.size, "message limit")
   }
 
   /// Whether IPv6 addresses are understood beside IPv4.
-  public func setIPv6(_ isOn: Bool) throws(ZeroMQError) { try set(ZMQ_IPV6, isOn ? 1 : 0, "IPv6") }
+  package func setIPv6(_ isOn: Bool) throws(ZeroMQError) { try set(ZMQ_IPV6, isOn ? 1 : 0, "IPv6") }
 
   /// A property that peers are told in the handshake; its name starts with `X-`. Not over `inproc`.
-  public func setMetadata(_ name: String, _ value: String) throws(ZeroMQError) {
+  package func setMetadata(_ name: String, _ value: String) throws(ZeroMQError) {
     try set(ZMQ_METADATA, text: "\(name):\(value)", "metadata")
   }
 
   /// Makes later endpoints speak CURVE as a server with these keys; nil ends that.
-  public func setCurveServer(_ keys: CurveKeys?) throws(ZeroMQError) {
+  package func setCurveServer(_ keys: CurveKeys?) throws(ZeroMQError) {
     if let keys { try set(ZMQ_CURVE_SECRETKEY, text: keys.secret.text, "CURVE secret key") }
     try set(ZMQ_CURVE_SERVER, keys == nil ? 0 : 1, "CURVE server")
   }
 
   /// Makes later connections speak CURVE with these keys, to a server with this public key.
-  public func setCurveClient(_ keys: CurveKeys, server: CurvePublicKey) throws(ZeroMQError) {
+  package func setCurveClient(_ keys: CurveKeys, server: CurvePublicKey) throws(ZeroMQError) {
     try set(ZMQ_CURVE_SERVERKEY, text: server.text, "CURVE server key")
     try set(ZMQ_CURVE_PUBLICKEY, text: keys.publicKey.text, "CURVE public key")
     try set(ZMQ_CURVE_SECRETKEY, text: keys.secret.text, "CURVE secret key")
@@ -71,7 +71,7 @@ extension ZeroMQSocket {
   /// The domain of authentication requests for endpoints that are bound later; nil admits all clients.
   ///
   /// Only in a context that has a handler of such requests, as `ZeroMQContext.admit` starts it.
-  public func setAuthenticationDomain(_ domain: String?) throws(ZeroMQError) {
+  package func setAuthenticationDomain(_ domain: String?) throws(ZeroMQError) {
     // The library takes no empty one once another was set.
     try set(ZMQ_ZAP_DOMAIN, text: domain ?? "open", "ZAP domain")
   }
@@ -79,24 +79,24 @@ extension ZeroMQSocket {
   /// A descriptor that becomes readable when `events` may have changed.
   ///
   /// It says so once: after it did, and after every `send` and `receive`, the state must be asked for again.
-  public var descriptor: Int32 {
+  package var descriptor: Int32 {
     get throws(ZeroMQError) { try integer(of: ZMQ_FD, "descriptor") }
   }
 
   /// The operations that the socket is ready for.
-  public struct Events: OptionSet, Sendable {
+  package struct Events: OptionSet, Sendable {
     /// The library's bits.
-    public let rawValue: Int32
+    package let rawValue: Int32
     /// Creates a set.
-    public init(rawValue: Int32) { self.rawValue = rawValue }
+    package init(rawValue: Int32) { self.rawValue = rawValue }
     /// A message waits.
-    public static let readable = Events(rawValue: 1)
+    package static let readable = Events(rawValue: 1)
     /// A message can be sent.
-    public static let writable = Events(rawValue: 2)
+    package static let writable = Events(rawValue: 2)
   }
 
   /// The operations that the socket is ready for now.
-  public var events: Events {
+  package var events: Events {
     get throws(ZeroMQError) { Events(rawValue: try integer(of: ZMQ_EVENTS, "events")) }
   }
 

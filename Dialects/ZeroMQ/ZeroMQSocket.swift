@@ -3,9 +3,9 @@
 import CGrapevineZeroMQ
 
 /// A socket; used by one thread at a time, and handed to another only with a lock or an executor between.
-public final class ZeroMQSocket {
+package final class ZeroMQSocket {
   /// Kinds of sockets.
-  public enum Kind: Int32, Sendable {
+  package enum Kind: Int32, Sendable {
     /// One of two ends in a process.
     case pair = 0
     /// Sends to and receives from those it is connected to.
@@ -15,9 +15,9 @@ public final class ZeroMQSocket {
   }
 
   /// The kind.
-  public let kind: Kind
+  package let kind: Kind
   /// Held until the socket is closed.
-  public let context: ZeroMQContext
+  package let context: ZeroMQContext
   var handle: UnsafeMutableRawPointer?
   /// The last message: the sender's routing id, the first part, and a place for further parts.
   let sender: UnsafeMutablePointer<zmq_msg_t> = .allocate(capacity: 3)
@@ -25,7 +25,7 @@ public final class ZeroMQSocket {
   /// Opens a socket.
   ///
   /// - Throws: `tooManySockets`, `terminated` or `system`.
-  public init(_ kind: Kind, in context: ZeroMQContext) throws(ZeroMQError) {
+  package init(_ kind: Kind, in context: ZeroMQContext) throws(ZeroMQError) {
     self.kind = kind
     self.context = context
     for index in 0..<3 { zmq_msg_init(sender + index) }
@@ -40,7 +40,7 @@ public final class ZeroMQSocket {
   }
 
   /// Closes the socket. Waiting messages still leave, at most for the time set as `linger`.
-  public func close() {
+  package func close() {
     guard let handle else { return }
     zmq_close(handle)
     self.handle = nil
@@ -59,7 +59,7 @@ public final class ZeroMQSocket {
   /// - Returns: The endpoint with the real port.
   /// - Throws: `ZeroMQError` when the endpoint cannot be bound.
   @discardableResult
-  public func bind(_ endpoint: String) throws(ZeroMQError) -> String {
+  package func bind(_ endpoint: String) throws(ZeroMQError) -> String {
     guard let range = ZeroMQPortRange(endpoint) else {
       try check(endpoint)
       let lock: Int32? = try SocketFile(endpoint)?.claim()
@@ -92,7 +92,7 @@ public final class ZeroMQSocket {
   /// Ends a binding, given as `bind` returned it; connections made through it stay.
   ///
   /// - Throws: `noSuchEndpoint`, or another that speaks against it.
-  public func unbind(_ endpoint: String) throws(ZeroMQError) {
+  package func unbind(_ endpoint: String) throws(ZeroMQError) {
     try check(endpoint)
     guard zmq_unbind(handle, endpoint) == 0 else { throw .last("zmq_unbind", endpoint: endpoint) }
   }
@@ -100,7 +100,7 @@ public final class ZeroMQSocket {
   /// Connects; the connection itself is made, and made again when it is lost, in the background.
   ///
   /// - Throws: `badEndpoint` and others that are known at once.
-  public func connect(_ endpoint: String) throws(ZeroMQError) {
+  package func connect(_ endpoint: String) throws(ZeroMQError) {
     try check(endpoint)
     guard zmq_connect(handle, endpoint) == 0 else { throw .last("zmq_connect", endpoint: endpoint) }
   }
@@ -108,7 +108,7 @@ public final class ZeroMQSocket {
   /// Ends a connection, given as it was to `connect`.
   ///
   /// - Throws: `noSuchEndpoint`, or another that speaks against it.
-  public func disconnect(_ endpoint: String) throws(ZeroMQError) {
+  package func disconnect(_ endpoint: String) throws(ZeroMQError) {
     try check(endpoint)
     guard zmq_disconnect(handle, endpoint) == 0 else { throw .last("zmq_disconnect", endpoint: endpoint) }
   }
@@ -117,7 +117,7 @@ public final class ZeroMQSocket {
   ///
   /// Where IPv6 is understood the library writes `[::ffff:127.0.0.1]` for 127.0.0.1, but tells monitors of connections
   /// to the latter; programs that look up one by the other, as CZMQ's zgossip does, end there.
-  public var lastEndpoint: String? {
+  package var lastEndpoint: String? {
     guard let text = try? string(of: ZMQ_LAST_ENDPOINT, "last endpoint"), !text.isEmpty else { return nil }
     let mapped = "tcp://[::ffff:"
     guard text.hasPrefix(mapped), let end = text.firstIndex(of: "]") else { return text }

@@ -3,7 +3,7 @@
 import GrapevineCore
 
 /// A run that tests promises. The seed determines all of it.
-public protocol Campaign: Sendable {
+package protocol Campaign: Sendable {
   /// The result of a run.
   associatedtype Report: CampaignReport
 
@@ -28,19 +28,19 @@ public protocol Campaign: Sendable {
 
 extension Campaign {
   /// Runs it without a log.
-  public func run() throws(ConfigurationError) -> Report { try run(log: nil) }
+  package func run() throws(ConfigurationError) -> Report { try run(log: nil) }
 
   /// The options that all campaigns have.
-  public var options: String { isShort ? " --short" : "" }
+  package var options: String { isShort ? " --short" : "" }
 
   /// The command that repeats this run.
-  public var replayCommand: String {
+  package var replayCommand: String {
     "grapevine simulate \(Self.flag)\(options) --trace --seed \(seed) --runs 1"
   }
 }
 
 /// The result of a run of a campaign.
-public protocol CampaignReport: Sendable {
+package protocol CampaignReport: Sendable {
   /// Broken promises, in words; empty when all were kept.
   var failures: [String] { get }
   /// The events without which the run does not fail, where that was found out.
@@ -53,9 +53,9 @@ public protocol CampaignReport: Sendable {
 
 extension CampaignReport {
   /// Nothing was found out.
-  public var cause: [String] { [] }
+  package var cause: [String] { [] }
   /// Whether all was as it must be.
-  public var holds: Bool { failures.isEmpty }
+  package var holds: Bool { failures.isEmpty }
 }
 
 extension Simulation {

@@ -8,35 +8,35 @@
 import GrapevineCore
 
 /// A run that tests the reliable level. The seed determines all of it.
-public struct ReliabilityScenario: Sendable {
+package struct ReliabilityScenario: Sendable {
   /// Processes in the cluster. Default: 1,000.
-  public var nodes = 1_000
+  package var nodes = 1_000
   /// Reliable messages broadcast during the faults, in bursts; a tenth as many best-effort ones go between
   /// them. Default: 100.
-  public var messages = 100
+  package var messages = 100
   /// Processes that broadcast. Default: 5. Long streams test more than many short ones.
-  public var senders = 5
+  package var senders = 5
   /// Neighbours to which a message is pushed by rumour mongering; nil for Plumtree. Default: nil, as in
   /// `Configuration`.
-  public var fanout: Int?
+  package var fanout: Int?
   /// The probability that a datagram is lost. Default: 0.3.
-  public var loss = 0.3
+  package var loss = 0.3
   /// Crashes as a share of the processes; half of them restart. Default: 0.05.
-  public var crashes = 0.05
+  package var crashes = 0.05
   /// Partitions, each of which heals. Default: 2.
-  public var partitions = 2
+  package var partitions = 2
   /// The seed.
-  public var seed: UInt64 = 1
+  package var seed: UInt64 = 1
   /// Whether the seed also draws access links; see `DrawnNetwork`.
   package var drawsLinks: Bool = true
   /// Breaks the promise on purpose: deliveries with this number of a stream are hidden from the check.
   var hiddenSequence: UInt64?
 
   /// Creates the scenario with its default size.
-  public init() {}
+  package init() {}
 
   /// The command that repeats this run.
-  public var replayCommand: String {
+  package var replayCommand: String {
     "grapevine simulate --nodes \(nodes) --messages \(messages) --senders \(senders)"
       + (fanout.map { " --fanout \($0)" } ?? "")
       + " --loss \(loss) --crashes \(crashes) --partitions \(partitions) --seed \(seed) --runs 1"
@@ -63,36 +63,36 @@ extension Configuration {
 }
 
 /// The result of a run.
-public struct ReliabilityReport: Sendable, Equatable {
+package struct ReliabilityReport: Sendable, Equatable {
   /// Deliveries that the promise demands.
-  public var expected = 0
+  package var expected = 0
   /// Of these, how many took place.
-  public var delivered = 0
+  package var delivered = 0
   /// Messages delivered more than once by one node.
-  public var duplicates = 0
+  package var duplicates = 0
   /// Messages delivered with bytes that nobody sent.
-  public var damaged = 0
+  package var damaged = 0
   /// Gaps that nodes reported.
-  public var gaps = 0
+  package var gaps = 0
   /// Deliveries that did not take place and are covered by a gap that the node reported.
-  public var reported = 0
+  package var reported = 0
   /// Messages broadcast.
-  public var broadcasts = 0
+  package var broadcasts = 0
   /// Simulated seconds from the last fault until all was delivered or reported as lost, 0 when that was before;
   /// nil when it never was.
-  public var secondsToRepair: Double?
+  package var secondsToRepair: Double?
   /// Events handled.
-  public var events: UInt64 = 0
+  package var events: UInt64 = 0
   /// The hash of the run.
-  public var trace: UInt64 = 0
+  package var trace: UInt64 = 0
 
   /// Whether every promise held.
-  public var holds: Bool {
+  package var holds: Bool {
     broadcasts > 0 && expected > 0 && isComplete && duplicates == 0 && damaged == 0
   }
 
   /// Whether every delivery that the promise demands took place or was reported as a gap.
-  public var isComplete: Bool {
+  package var isComplete: Bool {
     delivered + reported == expected
   }
 }
@@ -101,7 +101,7 @@ extension ReliabilityScenario {
   /// Runs the scenario.
   ///
   /// - Parameter progress: Told the simulated second about once a second.
-  public func run(progress: (Int) -> Void = { _ in }) throws(ConfigurationError) -> ReliabilityReport {
+  package func run(progress: (Int) -> Void = { _ in }) throws(ConfigurationError) -> ReliabilityReport {
     let simulation = try Simulation(
       seed: seed, configuration: configuration, model: .hostile(loss: loss))
     simulation.startsBurstsSlowly = true

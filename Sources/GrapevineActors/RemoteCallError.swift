@@ -6,6 +6,7 @@ import Grapevine
 /// A remote call has failed, for another reason than a `Codable` error of its function.
 public struct RemoteCallError: DistributedActorSystemError, Equatable, CustomStringConvertible {
   /// The cause of a failure. The values are part of the wire.
+  @nonexhaustive
   public enum Reason: UInt8, Sendable {
     /// The actor has been released; or an entity could not start, or has been replaced.
     case unknownActor = 1

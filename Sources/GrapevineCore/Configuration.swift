@@ -67,7 +67,7 @@ public struct Configuration: Sendable, Equatable {
   /// The maximum number of messages batched into one datagram; 1 disables batching.
   ///
   /// Default: as many as fit, because full datagrams are the most efficient.
-  public var messagesPerDatagram = Int.max
+  package var messagesPerDatagram = Int.max
 
   /// The algorithm that selects the node's neighbours.
   ///
@@ -144,29 +144,29 @@ public struct Configuration: Sendable, Equatable {
   /// view size).
   ///
   /// Default: 30, as in HyParView (Leitão et al., DSN 2007 §5.1).
-  public var passiveCapacity = 30
+  package var passiveCapacity = 30
 
   /// The length in hops of a new member's random walk (HyParView's ARWL); 1 to 16.
   ///
   /// Default: 6, as in HyParView (Leitão et al., DSN 2007 §5.1).
-  public var activeWalkLength = 6
+  package var activeWalkLength = 6
 
   /// How many hops before the end of its random walk a new member is added to a passive view (HyParView's
   /// PRWL).
   ///
   /// Default: 3, as in HyParView (Leitão et al., DSN 2007 §5.1).
-  public var passiveWalkLength = 3
+  package var passiveWalkLength = 3
 
   /// The number of neighbours listed in a shuffle (HyParView's k_a).
   ///
   /// Default: 3, as in HyParView (Leitão et al., DSN 2007 §5.1).
-  public var shuffleActiveCount = 3
+  package var shuffleActiveCount = 3
 
   /// The number of passive-view members listed in a shuffle (HyParView's k_p).
   ///
   /// The sum of this value and `shuffleActiveCount` must not exceed 8. Default: 4, as in HyParView (Leitão et
   /// al., DSN 2007 §5.1).
-  public var shufflePassiveCount = 4
+  package var shufflePassiveCount = 4
 
   /// The maximum number of message streams that the node tracks; at least 8.
   ///
@@ -239,30 +239,30 @@ public struct Configuration: Sendable, Equatable {
   ///
   /// Default: 150 ms. The tree repairs a lost push in about 60 ms, and a push that was lost twice in about
   /// 120 ms.
-  public var graftTimeout = Duration.milliseconds(150)
+  package var graftTimeout = Duration.milliseconds(150)
 
   /// How many hops shorter a lazy neighbour's path must be for Plumtree to replace the eager neighbour; 1 to
   /// 15.
   ///
   /// Default: 7, as in Plumtree (Leitão et al., SRDS 2007 §4).
-  public var optimisationThreshold = 7
+  package var optimisationThreshold = 7
 
   /// How long the node waits after a change before it sends its neighbours a digest.
   ///
   /// A digest summarizes which messages the node has received, and serves as Plumtree's IHAVE. Default:
   /// 40 ms, like TCP's usual delayed acknowledgement. Pushed messages have arrived by then.
-  public var digestDelay = Duration.milliseconds(40)
+  package var digestDelay = Duration.milliseconds(40)
 
   /// How long the node waits before it requests a missing message, in case the message is only delayed.
   ///
   /// Default: 5 ms, because networks rarely reorder packets by more.
-  public var reorderGrace = Duration.milliseconds(5)
+  package var reorderGrace = Duration.milliseconds(5)
 
   /// The timeout after which the node requests a missing message from another neighbour.
   ///
   /// The timeout doubles with each retry, up to one second. Default: 60 ms, longer than most round trips. If
   /// the measured round trip is longer, the node uses the measurement instead.
-  public var repairTimeout = Duration.milliseconds(60)
+  package var repairTimeout = Duration.milliseconds(60)
 
   /// The timeout after which the node reports a gap for a missing message that no neighbour can supply.
   ///
@@ -299,7 +299,7 @@ public struct Configuration: Sendable, Equatable {
   /// them.
   ///
   /// Default: 1 s, the protocol period of SWIM implementations (Lifeguard, arXiv 1707.00788 §V).
-  public var keepaliveInterval = Duration.seconds(1)
+  package var keepaliveInterval = Duration.seconds(1)
 
   /// How long after the first unanswered keepalive the node closes a link.
   ///
@@ -311,22 +311,22 @@ public struct Configuration: Sendable, Equatable {
   /// cycle).
   ///
   /// Default: 10 s. HyParView (Leitão et al., DSN 2007) does not specify a value.
-  public var shuffleInterval = Duration.seconds(10)
+  package var shuffleInterval = Duration.seconds(10)
 
   /// The interval between attempts to reach lost members, or to find a better mix of neighbours.
   ///
   /// Default: 5 s, so that the two sides of a healed partition reconnect within seconds.
-  public var exploreInterval = Duration.seconds(5)
+  package var exploreInterval = Duration.seconds(5)
 
   /// The initial timeout for the reply to a handshake. It doubles with each attempt.
   ///
   /// Default: 200 ms, longer than most round trips.
-  public var handshakeTimeout = Duration.milliseconds(200)
+  package var handshakeTimeout = Duration.milliseconds(200)
 
   /// The number of attempts for each step of a handshake.
   ///
   /// Default: 6. With 30 % packet loss in each direction, fewer than one in fifty fail.
-  public var handshakeAttempts = 6
+  package var handshakeAttempts = 6
 
   /// How long the node tries to join while no seed answers.
   ///

@@ -4,7 +4,7 @@ extension Node {
   /// Writes the due frames of every link.
   ///
   /// - Returns: Whether more waits because the buffer is full: send its datagrams and call again.
-  public mutating func flush(now: Instant, into effects: inout Effects) -> Bool {
+  package mutating func flush(now: Instant, into effects: inout Effects) -> Bool {
     guard lifecycle != .destroyed else { return false }
     let first = takeTurn()
     if !broadcasts.pushes.urgent.isEmpty, flushUrgent(now: now, into: &effects) { return true }

@@ -11,7 +11,7 @@ extension Node {
   ///
   /// The outcome is an event: `.lifecycle(.connected)`, or `.joinFailed` after the configured time. Does
   /// nothing unless the node is initialized or disconnected.
-  public mutating func join(_ contacts: [Endpoint], now: Instant, into effects: inout Effects) {
+  package mutating func join(_ contacts: [Endpoint], now: Instant, into effects: inout Effects) {
     join(contacts, areFollowed: false, now: now, into: &effects)
   }
 
@@ -19,7 +19,7 @@ extension Node {
   ///
   /// - Parameter areFollowed: Whether `replaceContacts` names others later. Then the node waits for the first, and
   ///   founds no cluster without one.
-  public mutating func join(
+  package mutating func join(
     _ contacts: [Endpoint], areFollowed: Bool, now: Instant, into effects: inout Effects
   ) {
     join(contacts, areFollowed: areFollowed, remembered: [], now: now, into: &effects)
@@ -57,7 +57,7 @@ extension Node {
   /// Exchanges the contacts of a node that joins or has joined, because their names have other addresses now.
   ///
   /// Does nothing when no datagram can be sent to any of them.
-  public mutating func replaceContacts(_ contacts: [Endpoint], now: Instant) {
+  package mutating func replaceContacts(_ contacts: [Endpoint], now: Instant) {
     let usable = contacts.filter(\.isUsable)
     guard lifecycle == .joining || lifecycle == .connected, !usable.isEmpty else { return }
     links.contacts.name(usable, areFollowed: true)
@@ -65,7 +65,7 @@ extension Node {
   }
 
   /// Founds a cluster after all, for a node that joins and has reached nobody.
-  public mutating func foundCluster(now: Instant, into effects: inout Effects) {
+  package mutating func foundCluster(now: Instant, into effects: inout Effects) {
     guard lifecycle == .joining, links.up.isEmpty else { return }
     membership.open(isFounder: true, now: now)
     becomeConnected(now: now, into: &effects)
@@ -80,7 +80,7 @@ extension Node {
   /// - Returns: Its sequence number among this node's messages of the level.
   /// - Throws: `BroadcastError`; nothing changed.
   @discardableResult
-  public mutating func broadcast(
+  package mutating func broadcast(
     _ payload: UnsafeRawBufferPointer, level: DeliveryLevel = .reliable, isTagged: Bool = false, now: Instant
   ) throws(BroadcastError) -> UInt64 {
     guard lifecycle == .connected else { throw .notConnected }
@@ -91,7 +91,7 @@ extension Node {
 
   /// Leaves: sends neighbours the messages that they lack, notifies them, and becomes disconnected within
   /// `leaveTimeout`, or later while neighbours keep receiving its messages, or tuples that only this node has.
-  public mutating func leave(now: Instant, into effects: inout Effects) {
+  package mutating func leave(now: Instant, into effects: inout Effects) {
     switch lifecycle {
     case .connected:
       enter(.leaving, into: &effects)
@@ -114,13 +114,13 @@ extension Node {
   }
 
   /// Ends the node: nothing is sent or delivered any more.
-  public mutating func destroy(into effects: inout Effects) {
+  package mutating func destroy(into effects: inout Effects) {
     guard lifecycle != .destroyed else { return }
     enter(.destroyed, into: &effects)
   }
 
   /// Notifies the node that the application accepts deliveries again after `Effects.deliveries` was full.
-  public mutating func resumeDelivery(now: Instant) {
+  package mutating func resumeDelivery(now: Instant) {
     broadcasts.recovery.resumeRequests(now: now)
     lane.broadcasts.recovery.resumeRequests(now: now)
     order.resume(now: now)

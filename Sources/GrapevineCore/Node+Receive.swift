@@ -6,7 +6,7 @@ extension Node {
   /// - Parameters:
   ///   - datagram: Its bytes, as received.
   ///   - source: Its source address.
-  public mutating func receive(
+  package mutating func receive(
     _ datagram: RawSpan, from source: Endpoint, now: Instant, into effects: inout Effects
   ) {
     counters.datagramsReceived &+= 1
@@ -37,7 +37,7 @@ extension Node {
   }
 
   /// Counts a datagram that the driver received only in part, because it was longer than any of ours.
-  public mutating func receiveTruncated() {
+  package mutating func receiveTruncated() {
     counters.datagramsReceived &+= 1
     counters.droppedOversized &+= 1
   }

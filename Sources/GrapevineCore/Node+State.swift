@@ -38,10 +38,10 @@ package struct NodeLink: Sendable, Equatable {
 
 extension Node {
   /// The number of neighbours.
-  public var neighbourCount: Int { links.neighbourCount }
+  package var neighbourCount: Int { links.neighbourCount }
 
   /// The neighbours, in no particular order; the round trip is 0 before it was measured.
-  public var neighbours: [(member: MemberID, endpoint: Endpoint, roundTrip: Nanoseconds)] {
+  package var neighbours: [(member: MemberID, endpoint: Endpoint, roundTrip: Nanoseconds)] {
     (0..<links.count).compactMap { slot in
       let link = links[slot]
       return link.phase == .up ? (MemberID(link.peer), link.endpoint, link.path.measuredMean) : nil
@@ -49,7 +49,7 @@ extension Node {
   }
 
   /// Members known by address that are not neighbours.
-  public var knownCount: Int { links.passive.count }
+  package var knownCount: Int { links.passive.count }
 
   /// The links to neighbours, in no particular order.
   package var linkStates: [NodeLink] {

@@ -6,7 +6,7 @@
 
 extension Node {
   /// Does the work that is due at `now`; call `flush` afterwards.
-  public mutating func advance(now: Instant, into effects: inout Effects) {
+  package mutating func advance(now: Instant, into effects: inout Effects) {
     guard lifecycle != .destroyed else { return }
     if let budget = configuration.memoryBudget { shareMemory(budget) }
     let isRelaying: Bool = beginRelayStep(&effects)
@@ -35,7 +35,7 @@ extension Node {
 
   /// The time at which the node must be stepped again at the latest; `never` when only input can change
   /// anything.
-  public var nextDeadline: Instant {
+  package var nextDeadline: Instant {
     guard lifecycle != .destroyed else { return .never }
     var deadline = min(min(links.nextDeadline, links.reach.greetAt), overlay.nextDeadline(links))
     deadline = min(deadline, min(membership.nextDeadline, tuples.deadline(up: links.up)))

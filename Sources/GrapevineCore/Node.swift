@@ -25,44 +25,16 @@
 ///
 /// It reads no clock, owns no socket and draws no entropy: the same seed and the same inputs produce the same
 /// outputs, to the byte. Times must not decrease.
-///
-/// ## Topics
-///
-/// ### Output
-///
-/// - ``Effects``
-/// - ``DatagramBuffer``
-/// - ``DeliveryBuffer``
-/// - ``ChangeBuffer``
-/// - ``DirectBuffer``
-///
-/// ### Input
-///
-/// - ``Instant``
-/// - ``Nanoseconds``
-/// - ``CoarseTime``
-/// - ``Generator``
-/// - ``LargeContent``
-///
-/// ### What outlasts a restart
-///
-/// - ``MemberSnapshot``
-/// - ``RememberedMember``
-///
-/// ### Single messages
-///
-/// - ``GossipCodec``
-/// - ``DecodeError``
-public struct Node: ~Copyable {
+package struct Node: ~Copyable {
   private let inPlace = InPlace()
   /// The identity of this run.
-  public let identity: MemberID
+  package let identity: MemberID
   /// The configuration it was created with.
-  public let configuration: Configuration
+  package let configuration: Configuration
   /// Its state, from joining to leaving.
-  public internal(set) var lifecycle = Lifecycle.initialized
+  package internal(set) var lifecycle = Lifecycle.initialized
   /// The counters since the start.
-  public internal(set) var counters = Counters()
+  package internal(set) var counters = Counters()
 
   var links: Links
   var overlay: TimedOverlay
@@ -101,7 +73,7 @@ public struct Node: ~Copyable {
   ///   - advertised: The address for others, if the driver knows it; else the first neighbour reports the address it
   ///     sees.
   /// - Throws: `ConfigurationError` when a value is out of its limits.
-  public init(
+  package init(
     configuration: Configuration, identity: MemberID, seed: UInt64, receiveWindow: Int,
     advertised: Endpoint? = nil
   ) throws(ConfigurationError) {

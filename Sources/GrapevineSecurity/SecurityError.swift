@@ -3,6 +3,7 @@
 /// Why something about keys, their files or sealing failed. It never holds key material.
 public struct SecurityError: Error, Equatable, Sendable, CustomStringConvertible {
   /// The kinds of reasons.
+  @nonexhaustive
   public enum Reason: Sendable, Hashable {
     /// libsodium could not be initialised, or OpenSSL is missing or failed.
     case library

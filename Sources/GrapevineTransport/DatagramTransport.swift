@@ -15,10 +15,6 @@ import GrapevineCore
 /// ### Transports
 ///
 /// - ``UDPTransport``
-/// - ``StreamTransport``
-/// - ``StreamConfiguration``
-/// - ``FallbackTransport``
-/// - ``UnixAddress``
 ///
 /// ### Errors
 ///

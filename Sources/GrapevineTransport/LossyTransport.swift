@@ -3,7 +3,7 @@
 import GrapevineCore
 
 /// A transport that drops a share of the arriving datagrams, to test a cluster of real processes on a bad network.
-public final class LossyTransport: DatagramTransport {
+package final class LossyTransport: DatagramTransport {
   private let inner: any DatagramTransport
   private let loss: Double
   private var generator: Generator
@@ -13,14 +13,14 @@ public final class LossyTransport: DatagramTransport {
   package var cut: NetworkCut?
 
   /// Datagrams dropped so far.
-  public private(set) var dropped = 0
+  package private(set) var dropped = 0
 
   /// Wraps a transport.
   ///
   /// - Parameters:
   ///   - loss: The probability that an arriving datagram is dropped.
   ///   - seed: Decides which; by default from the system's entropy.
-  public init(_ inner: any DatagramTransport, loss: Double, seed: UInt64? = nil) {
+  package init(_ inner: any DatagramTransport, loss: Double, seed: UInt64? = nil) {
     self.inner = inner
     self.loss = loss
     var entropy = SystemRandomNumberGenerator()
@@ -29,22 +29,22 @@ public final class LossyTransport: DatagramTransport {
   }
 
   /// The inner transport's endpoint.
-  public var localEndpoint: Endpoint { inner.localEndpoint }
+  package var localEndpoint: Endpoint { inner.localEndpoint }
 
   /// The inner transport's descriptor.
-  public var fileDescriptor: Int32 { inner.fileDescriptor }
+  package var fileDescriptor: Int32 { inner.fileDescriptor }
 
   /// The inner transport's window.
-  public var receiveWindow: Int { inner.receiveWindow }
+  package var receiveWindow: Int { inner.receiveWindow }
 
   /// The inner transport's counters, dropped datagrams included.
-  public var counters: TransportCounters { inner.counters }
+  package var counters: TransportCounters { inner.counters }
 
   /// The inner transport's overhead.
-  public var overhead: Int { inner.overhead }
+  package var overhead: Int { inner.overhead }
 
   /// Receives until a batch has something left after the losses, or nothing waits.
-  public func receive() -> Int {
+  package func receive() -> Int {
     while true {
       let count = inner.receive()
       guard count > 0 else { return 0 }
@@ -59,16 +59,16 @@ public final class LossyTransport: DatagramTransport {
   }
 
   /// Returns the bytes of a datagram that was kept.
-  public func datagram(_ index: Int) -> UnsafeRawBufferPointer { inner.datagram(kept[index]) }
+  package func datagram(_ index: Int) -> UnsafeRawBufferPointer { inner.datagram(kept[index]) }
 
   /// Whether a datagram that was kept is truncated.
-  public func isTruncated(_ index: Int) -> Bool { inner.isTruncated(kept[index]) }
+  package func isTruncated(_ index: Int) -> Bool { inner.isTruncated(kept[index]) }
 
   /// Returns the source of a datagram that was kept.
-  public func source(_ index: Int) -> Endpoint { inner.source(kept[index]) }
+  package func source(_ index: Int) -> Endpoint { inner.source(kept[index]) }
 
   /// Sends without loss.
-  public func send(_ buffer: borrowing DatagramBuffer, from first: Int) -> Int {
+  package func send(_ buffer: borrowing DatagramBuffer, from first: Int) -> Int {
     inner.send(buffer, from: first)
   }
 }

@@ -3,6 +3,7 @@
 import GrapevineCore
 
 /// Why a transport or an event loop could not be made or used; nothing is left open when it is thrown.
+@nonexhaustive
 public enum TransportError: Error, Equatable, Sendable, CustomStringConvertible {
   /// The address to bind to could not be understood.
   case address(AddressError)

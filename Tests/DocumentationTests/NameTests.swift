@@ -38,10 +38,7 @@ import Testing
         Audience Configuration Counters Endpoint Event Lifecycle Member Members Message Messages Notice \
         Payload Topic Tuple Tuples
         """
-      let lowLevel = """
-        DecodeError Effects EventLoop EventLoopClient EventLoopWait Generator Instant MonotonicClock \
-        Nanoseconds Node UnixAddress WallClock
-        """
+      let lowLevel = "Instant MonotonicClock Nanoseconds"
       let declaration = /^(?:@\w+ )*public (?:\w+ )?(?:struct|class|enum|protocol|actor|typealias) ([A-Z]\w*)/
       var names: Set<Substring> = []
       for page in Page.all where page.path.contains(/^Sources\/Grapevine(Core|Transport)?\/.*\.swift$/) {
@@ -69,7 +66,7 @@ import Testing
     }
 
     @Test func `import Grapevine gives the error that the manual quotes`() throws {
-      let quoted = "'EventLoop' is ambiguous for type lookup in this context"
+      let quoted = "'Event' is ambiguous for type lookup in this context"
       let errors = try Compiler.errors(in: [file("plain", imports: "import Grapevine")])
       #expect(errors.contains { $0.hasSuffix(quoted) })
       #expect(Page.all.contains { $0.path == "Docs/in-a-swift-server.md" && $0.text.contains(quoted) })

@@ -8,23 +8,23 @@ import GrapevineCore
 import GrapevineDialect
 
 /// One datagram: its header and its message.
-public struct PythonDatagram: Equatable, Sendable {
+package struct PythonDatagram: Equatable, Sendable {
   /// The second field of the header, 0 to 99; originals write 0 and do not look at it. Other peers tell the age of a
   /// message in it.
-  public var reserved = 0
+  package var reserved = 0
   /// The number in the header, 0 to 9,999.
-  public var sequence: Int
+  package var sequence: Int
   /// The message.
-  public var message: PythonMessage
+  package var message: PythonMessage
 
   /// Creates a datagram.
-  public init(sequence: Int, _ message: PythonMessage, reserved: Int = 0) {
+  package init(sequence: Int, _ message: PythonMessage, reserved: Int = 0) {
     (self.sequence, self.message, self.reserved) = (sequence, message, reserved)
   }
 }
 
 /// A message.
-public enum PythonMessage: Equatable, Sendable {
+package enum PythonMessage: Equatable, Sendable {
   /// Asks to be taken in.
   case hello(PythonMember)
   /// Takes a member in; its Hello had the number `echo` in its header.
@@ -40,7 +40,7 @@ public enum PythonMessage: Equatable, Sendable {
 }
 
 /// The types of messages as the wire numbers them.
-public enum PythonMessageType: Int, Sendable, CaseIterable {
+package enum PythonMessageType: Int, Sendable, CaseIterable {
   /// A newcomer's.
   case hello = 1
   /// The answer to it.
@@ -56,9 +56,9 @@ public enum PythonMessageType: Int, Sendable, CaseIterable {
 }
 
 /// A member as it is written.
-public struct PythonMember: Equatable, Sendable {
+package struct PythonMember: Equatable, Sendable {
   /// Tells runs at one address apart.
-  public enum Uid: Hashable, Sendable {
+  package enum Uid: Hashable, Sendable {
     /// Four digits.
     case number(Int)
     /// The time in seconds with its fraction, longer than its field, as originals write it.
@@ -68,67 +68,67 @@ public struct PythonMember: Equatable, Sendable {
   /// The version of the protocol: 1, and originals do not look at it. In a list of a peer that is none, 2 marks an original
   /// that this peer looks after. With 3, the uid is the number of datagrams of an original that came to this peer instead
   /// of the one that looks after it.
-  public var version: Int
+  package var version: Int
   /// Tells it from an earlier run.
-  public var uid: Uid
+  package var uid: Uid
   /// Where it is.
-  public var address: PythonMultiaddress
+  package var address: PythonMultiaddress
 
   static let hostedVersion = 2
   static let strayVersion = 3
 
   /// Creates a member.
-  public init(version: Int = 1, uid: Uid, address: PythonMultiaddress) {
+  package init(version: Int = 1, uid: Uid, address: PythonMultiaddress) {
     (self.version, self.uid, self.address) = (version, uid, address)
   }
 }
 
 /// How many messages of an originator, or which of them.
-public struct PythonRecord: Equatable, Sendable {
+package struct PythonRecord: Equatable, Sendable {
   /// Its number, 0 to 9,999; 0 from originals, which never get theirs onto the wire.
-  public var sequence: Int
+  package var sequence: Int
   /// The originator: its address and uid; empty from originals.
-  public var id: [UInt8]
+  package var id: [UInt8]
 
   /// Creates a record.
-  public init(sequence: Int, id: [UInt8]) {
+  package init(sequence: Int, id: [UInt8]) {
     (self.sequence, self.id) = (sequence, id)
   }
 }
 
 /// The messages of each originator that a member has.
-public struct PythonClock: Equatable, Sendable {
+package struct PythonClock: Equatable, Sendable {
   /// Always 0 from originals, which do not look at it either. A part of a larger clock has 1, between peers that
   /// are no originals.
-  public var index: Int
+  package var index: Int
   /// The records.
-  public var records: [PythonRecord]
+  package var records: [PythonRecord]
 
   /// Creates a clock.
-  public init(index: Int = 0, records: [PythonRecord]) {
+  package init(index: Int = 0, records: [PythonRecord]) {
     (self.index, self.records) = (index, records)
   }
 }
 
 /// An address as it is written: `/ip4/127.0.0.1/udp/7070`, or `/ip/127.0.0.1/port/7070` as older ones have it.
-public struct PythonMultiaddress: Equatable, Sendable {
+package struct PythonMultiaddress: Equatable, Sendable {
   /// The text.
-  public let text: [UInt8]
+  package let text: [UInt8]
   /// Where that is; nil for anything but a numeric IPv4 address with a port that can be sent to.
-  public let endpoint: Endpoint?
+  package let endpoint: Endpoint?
 
   /// The longest text read, in bytes. This is twice the longest IPv4 address.
-  public static var textLimit: Int { 64 }
+  package static var textLimit: Int { 64 }
 
   /// Writes an address; nil for IPv6, to which originals cannot send.
-  public init?(_ endpoint: Endpoint) {
+  package init?(_ endpoint: Endpoint) {
     guard let host = endpoint.ipv4Text else { return nil }
     text = Array("/ip4/\(host)/udp/\(endpoint.port)".utf8)
     self.endpoint = endpoint
   }
 
   /// Reads an address; nil when it does not have exactly five parts. The names of the labels do not matter.
-  public init?(reading text: [UInt8]) {
+  package init?(reading text: [UInt8]) {
     guard text.count <= Self.textLimit else { return nil }
     let parts = text.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
     guard parts.count == 5, parts[0].isEmpty else { return nil }

@@ -7,7 +7,7 @@
 import GrapevineCore
 
 /// Why a datagram is no message.
-public enum PythonWireError: Error, Equatable, Sendable {
+package enum PythonWireError: Error, Equatable, Sendable {
   /// It ends before its last field does.
   case truncated
   /// A field that has to be a number is none, or is negative.
@@ -25,12 +25,12 @@ public enum PythonWireError: Error, Equatable, Sendable {
 extension PythonDatagram {
   /// The longest name of an originator that is read, in bytes. This is enough for an address and an
   /// original's uid.
-  public static var idLimit: Int { 96 }
+  package static var idLimit: Int { 96 }
   /// The longest datagram that originals read whole, in bytes.
-  public static var lengthLimit: Int { 1_024 }
+  package static var lengthLimit: Int { 1_024 }
 
   /// Reads a datagram.
-  public init(reading bytes: UnsafeRawBufferPointer) throws(PythonWireError) {
+  package init(reading bytes: UnsafeRawBufferPointer) throws(PythonWireError) {
     var reader = PythonReader(bytes)
     let number = try reader.number(2)
     reserved = try reader.number(2)

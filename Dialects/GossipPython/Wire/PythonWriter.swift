@@ -5,7 +5,7 @@ import GrapevineCore
 
 extension PythonDatagram {
   /// The datagram's bytes.
-  public var bytes: [UInt8] {
+  package var bytes: [UInt8] {
     var output = Self.header(message.type, reserved: reserved, sequence: sequence)
     message.writeBody(to: &output)
     return output
@@ -23,7 +23,7 @@ extension PythonDatagram {
 
 extension PythonMessage {
   /// Its type.
-  public var type: PythonMessageType {
+  package var type: PythonMessageType {
     switch self {
     case .hello: .hello
     case .welcome: .welcome

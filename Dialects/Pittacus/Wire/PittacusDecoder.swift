@@ -13,7 +13,7 @@ extension PittacusMessage {
   ///   IPv6 or, in HELLO and WELCOME, neither can be sent to nor means all addresses of the sender, and DATA of
   ///   another length than it says.
   @inlinable
-  public init(decoding bytes: UnsafeRawBufferPointer) throws(DecodeError) {
+  package init(decoding bytes: UnsafeRawBufferPointer) throws(DecodeError) {
     self = try Self.decode(bytes)
   }
 

@@ -5,9 +5,9 @@ import GrapevineCore
 /// Writes messages to the start of a buffer of at least `PittacusWire.datagramLimit` bytes and returns their length.
 ///
 /// Its input comes from this program, not from a peer: more than a message can hold stops the program.
-public enum PittacusEncoder {
+package enum PittacusEncoder {
   /// Writes HELLO; 38 bytes with an IPv4 address, 50 with an IPv6 one.
-  public static func hello(
+  package static func hello(
     _ sequence: UInt32, _ member: PittacusMember, into bytes: UnsafeMutableRawBufferPointer
   ) -> Int {
     header(.hello, sequence, into: bytes)
@@ -16,7 +16,7 @@ public enum PittacusEncoder {
   }
 
   /// Writes WELCOME in answer to the HELLO that had the sequence number `answers`.
-  public static func welcome(
+  package static func welcome(
     _ sequence: UInt32, answers: UInt32, _ member: PittacusMember,
     into bytes: UnsafeMutableRawBufferPointer
   ) -> Int {
@@ -27,7 +27,7 @@ public enum PittacusEncoder {
   }
 
   /// Writes ACK; 16 bytes.
-  public static func acknowledgement(
+  package static func acknowledgement(
     _ sequence: UInt32, of answered: UInt32, into bytes: UnsafeMutableRawBufferPointer
   ) -> Int {
     header(.acknowledgement, sequence, into: bytes)
@@ -37,7 +37,7 @@ public enum PittacusEncoder {
 
   /// Writes DATA; `payload` has at most 486 bytes.
   @inlinable
-  public static func data(
+  package static func data(
     _ sequence: UInt32, _ version: PittacusVersion, payload: UnsafeRawBufferPointer,
     into bytes: UnsafeMutableRawBufferPointer
   ) -> Int {
@@ -72,16 +72,16 @@ public enum PittacusEncoder {
   }
 
   /// A STATUS or a MEMBER_LIST under way: a header and a number of records.
-  public struct List {
+  package struct List {
     private let bytes: UnsafeMutableRawBufferPointer
     private let limit: Int
     /// Records so far.
-    public private(set) var count = 0
+    package private(set) var count = 0
     /// Bytes so far.
-    public private(set) var length: Int
+    package private(set) var length: Int
 
     /// Begins a STATUS without records.
-    public static func status(_ sequence: UInt32, into bytes: UnsafeMutableRawBufferPointer) -> List {
+    package static func status(_ sequence: UInt32, into bytes: UnsafeMutableRawBufferPointer) -> List {
       List(.status, sequence, limit: PittacusWire.statusLimit, bytes)
     }
 
@@ -91,7 +91,7 @@ public enum PittacusEncoder {
     ///   - sequence: The number of the message.
     ///   - limit: Records it takes: peers of the original send 3 at most.
     ///   - bytes: The buffer to write to.
-    public static func members(
+    package static func members(
       _ sequence: UInt32, limit: Int = PittacusWire.memberListLimit,
       into bytes: UnsafeMutableRawBufferPointer
     ) -> List {
@@ -109,10 +109,10 @@ public enum PittacusEncoder {
     }
 
     /// Whether one more record of any kind fits.
-    public var hasRoom: Bool { count < limit }
+    package var hasRoom: Bool { count < limit }
 
     /// Appends a record of a STATUS.
-    public mutating func append(_ version: PittacusVersion) {
+    package mutating func append(_ version: PittacusVersion) {
       precondition(hasRoom, "too many records")
       bytes.put(version.number, at: length)
       bytes.put(version.id.bytes, at: length &+ 4)
@@ -121,7 +121,7 @@ public enum PittacusEncoder {
     }
 
     /// Appends a record of a MEMBER_LIST.
-    public mutating func append(_ member: PittacusMember) {
+    package mutating func append(_ member: PittacusMember) {
       precondition(hasRoom, "too many records")
       member.write(bytes, at: length)
       length &+= member.encodedLength

@@ -9,36 +9,36 @@ import GrapevineCore
 ///
 /// A node that restarts at the same address within 65,536 seconds keeps it; so do nodes of one IPv6 /32 with one
 /// port share it.
-public struct PittacusID: Hashable, Sendable, BitwiseCopyable {
+package struct PittacusID: Hashable, Sendable, BitwiseCopyable {
   /// The eight bytes, the first of them most significant.
-  public var bytes: UInt64
+  package var bytes: UInt64
 
   /// Creates an id of eight bytes, the first of them most significant.
-  public init(bytes: UInt64) { self.bytes = bytes }
+  package init(bytes: UInt64) { self.bytes = bytes }
 
   /// The id of a peer of ours at an address where a node of the original has this one. So the original is heard when it
   /// takes our place: it counts its messages from 1, and members would take them for ours.
-  public var apart: PittacusID { PittacusID(bytes: bytes ^ 0x8000) }
+  package var apart: PittacusID { PittacusID(bytes: bytes ^ 0x8000) }
 }
 
 /// A member record.
-public struct PittacusMember: Hashable, Sendable, BitwiseCopyable {
+package struct PittacusMember: Hashable, Sendable, BitwiseCopyable {
   /// The protocol version that it says; nobody checks it, but peers tell members with different versions apart.
-  public var version: UInt16
+  package var version: UInt16
   /// Seconds of the wall clock when the member was created.
-  public var uid: UInt32
+  package var uid: UInt32
   /// Where it receives; not usable when the record named an address that no datagram can be sent to.
-  public var endpoint: Endpoint
+  package var endpoint: Endpoint
 
   /// Creates a record.
-  public init(endpoint: Endpoint, uid: UInt32, version: UInt16 = PittacusWire.version) {
+  package init(endpoint: Endpoint, uid: UInt32, version: UInt16 = PittacusWire.version) {
     self.version = version
     self.uid = uid
     self.endpoint = endpoint
   }
 
   /// The originator that its messages name.
-  public var id: PittacusID {
+  package var id: PittacusID {
     let address = endpoint.ipv4.map(UInt64.init) ?? endpoint.high >> 32
     return PittacusID(bytes: address << 32 | UInt64(endpoint.port) << 16 | UInt64(uid >> 16))
   }
@@ -66,7 +66,7 @@ public struct PittacusMember: Hashable, Sendable, BitwiseCopyable {
   }
 
   /// Bytes of its record: 26 for IPv4, 38 for IPv6.
-  public var encodedLength: Int { PittacusWire.memberHeader + addressLength }
+  package var encodedLength: Int { PittacusWire.memberHeader + addressLength }
 
   private var addressLength: Int { endpoint.ipv4 == nil ? Self.ipv6Length : Self.ipv4Length }
 

@@ -3,21 +3,21 @@
 import GrapevineCore
 
 /// How far an originator has come, as STATUS and DATA say.
-public struct PittacusVersion: Hashable, Sendable, BitwiseCopyable {
+package struct PittacusVersion: Hashable, Sendable, BitwiseCopyable {
   /// The originator's number of a message; its first is 1 for peers that count so.
-  public var number: UInt32
+  package var number: UInt32
   /// The originator.
-  public var id: PittacusID
+  package var id: PittacusID
 
   /// Creates a version.
-  public init(number: UInt32, id: PittacusID) {
+  package init(number: UInt32, id: PittacusID) {
     self.number = number
     self.id = id
   }
 }
 
 /// A decoded message; lists and payloads lie in the datagram that it was read from.
-public enum PittacusMessage {
+package enum PittacusMessage {
   /// Somebody wants in.
   case hello(sequence: UInt32, PittacusMember)
   /// Somebody took us in; `answers` is the sequence number of the HELLO.
@@ -33,14 +33,14 @@ public enum PittacusMessage {
 }
 
 /// The records of a STATUS, at most 20.
-public struct PittacusClock {
+package struct PittacusClock {
   let bytes: UnsafeRawBufferPointer
 
   /// The number of records.
-  public var count: Int { bytes.count / PittacusWire.clockRecord }
+  package var count: Int { bytes.count / PittacusWire.clockRecord }
 
   /// The record at `index`, which must be below `count`.
-  public subscript(index: Int) -> PittacusVersion {
+  package subscript(index: Int) -> PittacusVersion {
     let offset = index &* PittacusWire.clockRecord
     return PittacusVersion(
       number: bytes.big(UInt32.self, at: offset),
@@ -49,9 +49,9 @@ public struct PittacusClock {
 }
 
 /// The records of a MEMBER_LIST. Their form has been checked.
-public struct PittacusMembers {
+package struct PittacusMembers {
   /// The number of records.
-  public let count: Int
+  package let count: Int
   private var rest: UnsafeRawBufferPointer
 
   /// Checks `count` records at the start of `bytes`.
@@ -63,7 +63,7 @@ public struct PittacusMembers {
   }
 
   /// Takes the next record; nil after the last. Its endpoint may be one that nothing can be sent to.
-  public mutating func next() -> PittacusMember? {
+  package mutating func next() -> PittacusMember? {
     do throws(DecodeError) {
       let (member, length) = try PittacusMember.read(rest, at: 0)
       rest = UnsafeRawBufferPointer(rebasing: rest[length...])

@@ -4,19 +4,19 @@
 // and of datagrams that its nodes exchanged.
 
 /// Limits and constants of the wire.
-public enum PittacusWire {
+package enum PittacusWire {
   /// The longest datagram either way, in bytes, unless a cluster was built with another `MESSAGE_MAX_SIZE`.
-  public static let datagramLimit = 512
+  package static let datagramLimit = 512
   /// The longest datagram that a cluster can be built for, in bytes: the most that UDP carries over IPv4.
-  public static let largestDatagramLimit = 65_507
+  package static let largestDatagramLimit = 65_507
   /// The longest payload of one message, in bytes: the rest of a datagram behind the head of DATA.
-  public static let payloadLimit = 486
+  package static let payloadLimit = 486
   /// Clock records that one STATUS may hold: peers decode into an array of this size, without a check.
-  public static let statusLimit = 20
+  package static let statusLimit = 20
   /// Member records that peers put into one MEMBER_LIST; they take more, but nobody sends them more.
-  public static let memberListLimit = 3
+  package static let memberListLimit = 3
   /// The version that a member record says.
-  public static let version: UInt16 = 1
+  package static let version: UInt16 = 1
 
   /// Bytes that every message begins with: the protocol, the type, two reserved bytes, the sequence number.
   static let header = 12
@@ -33,7 +33,7 @@ public enum PittacusWire {
 }
 
 /// The types of messages.
-public enum PittacusKind: UInt8, Sendable, CaseIterable {
+package enum PittacusKind: UInt8, Sendable, CaseIterable {
   /// I want in. Answered by `welcome`.
   case hello = 1
   /// You are in.

@@ -3,7 +3,7 @@
 import GrapevineCore
 
 /// Which side of a connection this node is.
-public enum ZGossipRole: Sendable {
+package enum ZGossipRole: Sendable {
   /// This node connected: the other end is the server.
   case client
   /// The other end connected.

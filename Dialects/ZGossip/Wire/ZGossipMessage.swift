@@ -6,7 +6,7 @@
 import GrapevineCore
 
 /// The kind of a message: its third byte.
-public enum ZGossipKind: UInt8, Sendable, CaseIterable {
+package enum ZGossipKind: UInt8, Sendable, CaseIterable {
   /// Asks the other node for its tuples.
   case hello = 1
   /// A tuple.
@@ -22,7 +22,7 @@ public enum ZGossipKind: UInt8, Sendable, CaseIterable {
 }
 
 /// A message; keys, values and payloads are views of the bytes it was read from, which they must not outlive.
-public enum ZGossipMessage {
+package enum ZGossipMessage {
   /// Asks the other node for its tuples.
   case hello
   /// A tuple. No node of theirs reads `timeToLive`, and none means anything by it; send 0.
@@ -37,17 +37,17 @@ public enum ZGossipMessage {
   case native(UnsafeRawBufferPointer)
 
   /// Bytes that every message begins with: the signature `AA A0`, the kind, the version.
-  public static let headSize = 4
+  package static let headSize = 4
   /// Bytes of a PUBLISH beside its key and value.
-  public static let publishOverhead = headSize + 1 + 4 + 4
+  package static let publishOverhead = headSize + 1 + 4 + 4
   /// The longest key, in bytes: its length has one byte.
-  public static let keyLimit = 255
+  package static let keyLimit = 255
 
   static let signature: UInt16 = 0xaaa0
   static let version: UInt8 = 1
 
   /// Its kind.
-  public var kind: ZGossipKind {
+  package var kind: ZGossipKind {
     switch self {
     case .hello: .hello
     case .publish: .publish
@@ -70,7 +70,7 @@ extension ZGossipMessage {
   ///
   /// - Throws: `unknownKind` for another signature or kind, `outOfRange` for another version than 1, `truncated` for
   ///   a message that ends too early.
-  public init(decoding bytes: UnsafeRawBufferPointer) throws(DecodeError) {
+  package init(decoding bytes: UnsafeRawBufferPointer) throws(DecodeError) {
     guard bytes.count >= Self.headSize else { throw .truncated }
     guard bytes.integer(UInt16.self, at: 0) == Self.signature, let kind = ZGossipKind(rawValue: bytes[2])
     else { throw .unknownKind }
@@ -108,7 +108,7 @@ extension ZGossipMessage {
   /// of 4 GiB or more, or a zero byte in one of them, which would not arrive.
   ///
   /// Looks at every byte of key and value.
-  public var encodedSize: Int? {
+  package var encodedSize: Int? {
     switch self {
     case .hello, .ping, .pong, .invalid: return Self.headSize
     case .native(let payload): return Self.headSize &+ payload.count
@@ -123,7 +123,7 @@ extension ZGossipMessage {
   /// Writes it to the start of `buffer`, which must not overlap the message's own bytes.
   ///
   /// - Returns: the bytes written; 0, with `buffer` as it was, when they do not fit or `encodedSize` is nil.
-  public func write(into buffer: UnsafeMutableRawBufferPointer) -> Int {
+  package func write(into buffer: UnsafeMutableRawBufferPointer) -> Int {
     guard let size = encodedSize, size <= buffer.count, Self.writeHead(kind, into: buffer) else { return 0 }
     switch self {
     case .hello, .ping, .pong, .invalid: break
@@ -143,7 +143,7 @@ extension ZGossipMessage {
   /// the payload behind them without a copy.
   ///
   /// - Returns: false, with `buffer` as it was, when they do not fit.
-  public static func writeHead(_ kind: ZGossipKind, into buffer: UnsafeMutableRawBufferPointer) -> Bool {
+  package static func writeHead(_ kind: ZGossipKind, into buffer: UnsafeMutableRawBufferPointer) -> Bool {
     guard buffer.count >= headSize else { return false }
     buffer.put(signature, at: 0)
     buffer[2] = kind.rawValue

@@ -6,49 +6,49 @@
 import GrapevineCore
 
 /// A simulated life of a small cluster. The seed determines all of it.
-public struct LifeCampaign: Campaign {
+package struct LifeCampaign: Campaign {
   /// The option of `grapevine simulate` that chooses it.
-  public static let flag = "--life"
+  package static let flag = "--life"
 
   /// The seed.
-  public var seed: UInt64
+  package var seed: UInt64
   /// Whether the seed also draws access links; see `DrawnNetwork`.
   package var drawsLinks: Bool = true
   /// Whether the seed also draws a key and full tables; see `LifePlan.isWorn`.
   package var drawsWear: Bool = true
   /// Whether it is a short life, for tests.
-  public var isShort: Bool
+  package var isShort: Bool
   /// Whether it lasts a month, with the usual horizon and member memory, and not a day with shorter ones.
-  public var isMonth = false
+  package var isMonth = false
   /// Whether a life that fails is shortened to the events that it needs. A life with a log is not.
-  public var isShrinking = true
+  package var isShrinking = true
   /// Rules that are left out on purpose.
   package var ablations: Ablations = []
 
   /// Its options besides the seed.
-  public var options: String { (isShort ? " --short" : "") + (isMonth ? " --month" : "") }
+  package var options: String { (isShort ? " --short" : "") + (isMonth ? " --month" : "") }
 
   /// Creates the life of a seed.
-  public init(seed: UInt64, isShort: Bool = false) {
+  package init(seed: UInt64, isShort: Bool = false) {
     self.seed = seed
     self.isShort = isShort
   }
 }
 
 /// The result of a life.
-public struct LifeReport: CampaignReport, Equatable {
+package struct LifeReport: CampaignReport, Equatable {
   /// Broken promises, in words; empty when all were kept.
-  public var failures: [String] = []
+  package var failures: [String] = []
   /// The events without which it does not fail; empty when it did not.
-  public var cause: [String] = []
+  package var cause: [String] = []
   /// Events of the plan, short-lived senders, writes of settings.
-  public var happenings = 0
+  package var happenings = 0
   /// Short-lived senders.
-  public var jobs = 0
+  package var jobs = 0
   /// Writes and removals of settings.
-  public var writes = 0
+  package var writes = 0
   /// Messages that nobody had received when their sender left, and that it reported.
-  public var reportedLosses = 0
+  package var reportedLosses = 0
   /// Messages from before a member's join that its gaps named.
   package var earlyLosses: Int = 0
   /// The notices `sendersForgotten`, and those of them at a member that lacked nothing.
@@ -57,21 +57,21 @@ public struct LifeReport: CampaignReport, Equatable {
   /// The runs that members evicted from their replay windows.
   package var runsForgotten: Int = 0
   /// Simulated days.
-  public var days = 0.0
+  package var days = 0.0
   /// Events handled.
-  public var events: UInt64 = 0
+  package var events: UInt64 = 0
   /// The hash of the run.
-  public var trace: UInt64 = 0
+  package var trace: UInt64 = 0
 
   /// Creates a report of nothing.
-  public init() {}
+  package init() {}
 }
 
 extension LifeCampaign {
   /// Runs it.
   ///
   /// - Parameter log: Told everything that happens, when it is wanted.
-  public func run(log: ((String) -> Void)?) throws(ConfigurationError) -> LifeReport {
+  package func run(log: ((String) -> Void)?) throws(ConfigurationError) -> LifeReport {
     var (report, broken) = try live(plan, log: log)
     guard let promise = broken.min(), isShrinking, log == nil else { return report }
     report.cause = try cause(of: promise, in: plan, until: Int(report.days * 86_400)).map(\.description)

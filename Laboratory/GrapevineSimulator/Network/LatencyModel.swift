@@ -9,7 +9,7 @@ import GrapevineCore
 ///
 /// The delay of a link is the same for every datagram from one process to another and may differ in the other
 /// direction; `NetworkModel.jitter` is added to it. Delays longer than an hour become an hour.
-public enum LatencyModel: Sendable, Equatable {
+package enum LatencyModel: Sendable, Equatable {
   /// A new delay for each datagram, uniform between `NetworkModel.delayLow` and `delayHigh`.
   case perDatagram
   /// The same delay everywhere.
@@ -42,13 +42,13 @@ extension Duration {
 }
 
 /// Log-normally distributed delays: the logarithm of the delay is normal.
-public struct LogNormalDelay: Sendable, Equatable {
+package struct LogNormalDelay: Sendable, Equatable {
   /// The delay that half of the links exceed.
-  public let median: Duration
+  package let median: Duration
   /// The standard deviation of the delay's natural logarithm, 0 to 3.
-  public let sigma: Double
+  package let sigma: Double
   /// Longer delays become this one.
-  public let cap: Duration
+  package let cap: Duration
 
   /// The delay at equal steps of the probability.
   private let quantiles: [Nanoseconds]
@@ -63,7 +63,7 @@ public struct LogNormalDelay: Sendable, Equatable {
   ///   - median: The delay that half of the links exceed.
   ///   - sigma: Brought between 0 and 3.
   ///   - cap: Longer delays become this one.
-  public init(median: Duration, sigma: Double, cap: Duration = .seconds(10)) {
+  package init(median: Duration, sigma: Double, cap: Duration = .seconds(10)) {
     self.median = median
     self.sigma = min(max(0, sigma.isNaN ? 0 : sigma), 3)
     self.cap = cap

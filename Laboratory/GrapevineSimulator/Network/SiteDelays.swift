@@ -3,21 +3,21 @@
 import GrapevineCore
 
 /// Delays between sites, in the order of a matrix, and which process lives where.
-public struct SiteDelays: Sendable, Equatable {
+package struct SiteDelays: Sendable, Equatable {
   /// The names of the sites: those of the header, or their numbers from 1.
-  public let names: [String]
+  package let names: [String]
   /// The sites of the processes, from process 0 on and repeated as often as needed. Default: every site once.
   /// Processes go round the sites.
-  public var assignment: [Int] {
+  package var assignment: [Int] {
     didSet { assignment = Self.usable(assignment, sites: names.count) }
   }
 
   private let delays: [Nanoseconds]
 
   /// The greatest number of sites.
-  public static let sitesLimit = 256
+  package static let sitesLimit = 256
   /// The longest delay of a table, in milliseconds.
-  public static let delayLimit = 60_000
+  package static let delayLimit = 60_000
 
   private init(names: [String], delays: [Nanoseconds]) {
     self.names = names
@@ -31,7 +31,7 @@ public struct SiteDelays: Sendable, Equatable {
   }
 
   /// The number of the site in which a process lives.
-  public func site(of process: Int) -> Int { assignment[abs(process % assignment.count)] }
+  package func site(of process: Int) -> Int { assignment[abs(process % assignment.count)] }
 
   /// The delay from one process to another.
   func delay(from source: Int, to target: Int) -> Nanoseconds {
@@ -51,7 +51,7 @@ extension SiteDelays {
   ///   - bytes: The text, in UTF-8, at most 1 MiB.
   ///   - file: Its name in errors.
   /// - Throws: `ScenarioError` with the line, the text found and the values allowed.
-  public init(csv bytes: [UInt8], file: String) throws(ScenarioError) {
+  package init(csv bytes: [UInt8], file: String) throws(ScenarioError) {
     let table = TableCells(try TextLines(bytes, file: file).lines)
     var rows = table.rows[...]
     while let title = rows.first, title.isTitle, rows.dropFirst().first?.isHeader == true {

@@ -6,74 +6,74 @@
 import GrapevineCore
 
 /// A run that tests topics and order. The seed determines all of it.
-public struct OrderCampaign: Campaign {
+package struct OrderCampaign: Campaign {
   /// The option of `grapevine simulate` that chooses it.
-  public static let flag = "--order"
+  package static let flag = "--order"
 
   /// The seed.
-  public var seed: UInt64
+  package var seed: UInt64
   /// Whether the seed also draws access links; see `DrawnNetwork`.
   package var drawsLinks: Bool = true
   /// Whether it draws deaths and restarts during a cut, mostly among agents, and tides.
   package var drawsSuccessions: Bool = true
   /// Whether it is a small and short run, for tests.
-  public var isShort: Bool
+  package var isShort: Bool
   /// Rules that are left out on purpose.
   package var ablations: Ablations = []
 
   /// Creates the run of a seed.
-  public init(seed: UInt64, isShort: Bool = false) {
+  package init(seed: UInt64, isShort: Bool = false) {
     self.seed = seed
     self.isShort = isShort
   }
 }
 
 /// The result of a run.
-public struct OrderCampaignReport: CampaignReport, Equatable {
+package struct OrderCampaignReport: CampaignReport, Equatable {
   /// Broken promises, in words; empty when all were kept.
-  public var failures: [String] = []
+  package var failures: [String] = []
   /// Nodes that took part.
-  public var nodes = 0
+  package var nodes = 0
   /// Messages broadcast.
-  public var messages = 0
+  package var messages = 0
   /// Of these, causal ones.
-  public var causal = 0
+  package var causal = 0
   /// Deliveries.
-  public var deliveries = 0
+  package var deliveries = 0
   /// Deliveries of causal messages and of FIFO ones: none of these may be late unless that was announced.
-  public var judged = 0
+  package var judged = 0
   /// Late deliveries of causal and FIFO messages that an event had announced.
-  public var announced = 0
+  package var announced = 0
   /// Of these, deliveries of messages sent before the node joined or in the five seconds after.
-  public var historic = 0
+  package var historic = 0
   /// Messages that waited for others, and of these the ones that went on without.
-  public var heldBack: UInt64 = 0
+  package var heldBack: UInt64 = 0
   /// Messages that went on without their missing dependencies.
-  public var orderGaps: UInt64 = 0
+  package var orderGaps: UInt64 = 0
   /// Messages with dependencies that were forgotten before the node joined.
-  public var forgotten: UInt64 = 0
+  package var forgotten: UInt64 = 0
   /// Messages that repair gave up.
-  public var lost: UInt64 = 0
+  package var lost: UInt64 = 0
   /// Bytes that causal messages took for their order, those ahead of them included.
-  public var causalBytes: UInt64 = 0
+  package var causalBytes: UInt64 = 0
   /// Bytes that vector clocks would have taken: for each member that runs 8 and its number.
-  public var vectorBytes: UInt64 = 0
+  package var vectorBytes: UInt64 = 0
   /// The longest time that a message took to be delivered, in seconds.
-  public var longestDelay = 0.0
+  package var longestDelay = 0.0
   /// Crashes, leaves and partitions.
-  public var faults = 0
+  package var faults = 0
   /// The exceptions that the oracles have used in one run.
   package var exceptions: ExceptionCounts = ExceptionCounts()
   /// Events handled.
-  public var events: UInt64 = 0
+  package var events: UInt64 = 0
   /// The hash of the run.
-  public var trace: UInt64 = 0
+  package var trace: UInt64 = 0
 
   /// Creates a report of nothing.
-  public init() {}
+  package init() {}
 
   /// Adds the result of another run; its trace takes the place of this one's.
-  public mutating func add(_ other: OrderCampaignReport) {
+  package mutating func add(_ other: OrderCampaignReport) {
     failures += other.failures
     nodes += other.nodes
     messages += other.messages
@@ -109,7 +109,7 @@ extension OrderCampaign {
   /// Runs it.
   ///
   /// - Parameter log: Told the conditions, the faults and all reports of the nodes, when it is wanted.
-  public func run(log: ((String) -> Void)?) throws(ConfigurationError) -> OrderCampaignReport {
+  package func run(log: ((String) -> Void)?) throws(ConfigurationError) -> OrderCampaignReport {
     var plan: MessagePlan = MessagePlan(
       conversation: seed, isShort: isShort, access: DrawnNetwork(seed: seed, isUsed: drawsLinks))
     if drawsSuccessions, !isShort, plan.drawSuccessions() { plan.drawAgents() }

@@ -1,9 +1,9 @@
 // The papers' plots as data: which curves, histograms and figures stand in one picture.
 
 /// A picture of a table.
-public struct PaperPlot: Sendable {
+package struct PaperPlot: Sendable {
   /// How the series are drawn.
-  public enum Kind: Sendable, Equatable {
+  package enum Kind: Sendable, Equatable {
     /// Lines of the mean over the seeds, with a band from the least to the greatest run.
     case curve
     /// The share of the counts at each whole number, over all runs.
@@ -11,22 +11,22 @@ public struct PaperPlot: Sendable {
   }
 
   /// The plot's subject, in words.
-  public var title: String
+  package var title: String
   /// The horizontal axis with its unit.
-  public var xLabel: String
+  package var xLabel: String
   /// The vertical axis with its unit.
-  public var yLabel: String
+  package var yLabel: String
   /// How the series are drawn.
-  public var kind: Kind
+  package var kind: Kind
   /// The series of the plot.
-  public var series: [PaperSeries]
+  package var series: [PaperSeries]
   /// Whether the horizontal axis is logarithmic. Only values above 0 are drawn then.
-  public var isLogarithmicX: Bool
+  package var isLogarithmicX: Bool
   /// Whether the vertical axis is logarithmic. Only values above 0 are drawn then.
-  public var isLogarithmicY: Bool
+  package var isLogarithmicY: Bool
 
   /// Creates a plot.
-  public init(
+  package init(
     title: String, xLabel: String, yLabel: String, kind: Kind = .curve, series: [PaperSeries],
     isLogarithmicX: Bool = false, isLogarithmicY: Bool = false
   ) {
@@ -41,9 +41,9 @@ public struct PaperPlot: Sendable {
 }
 
 /// One line or histogram of a plot.
-public struct PaperSeries: Sendable {
+package struct PaperSeries: Sendable {
   /// Where its points come from.
-  public enum Source: Sendable {
+  package enum Source: Sendable {
     /// The curve `name` of an experiment's samples.
     case curve(experiment: String, name: String)
     /// The histogram `name` of an experiment's samples.
@@ -55,26 +55,26 @@ public struct PaperSeries: Sendable {
   }
 
   /// Its name in the legend.
-  public var label: String
+  package var label: String
   /// Where its points come from.
-  public var source: Source
+  package var source: Source
 
   /// Creates a series.
-  public init(_ label: String, _ source: Source) {
+  package init(_ label: String, _ source: Source) {
     self.label = label
     self.source = source
   }
 }
 
 /// Where an experiment stands on an axis, such as its number of nodes.
-public struct PaperPlace: Sendable, Equatable {
+package struct PaperPlace: Sendable, Equatable {
   /// Where.
-  public var x: Double
+  package var x: Double
   /// The experiment's `id`.
-  public var experiment: String
+  package var experiment: String
 
   /// Creates a place.
-  public init(_ x: Double, _ experiment: String) {
+  package init(_ x: Double, _ experiment: String) {
     self.x = x
     self.experiment = experiment
   }
@@ -84,21 +84,21 @@ public struct PaperPlace: Sendable, Equatable {
 ///
 /// A row is judged on that line when its `experiment` is the `id` of a trend and its `value` is `PaperTrend.slope` or
 /// `PaperTrend.intercept`. The confidence interval is that of the slope.
-public struct PaperTrend: Sendable {
+package struct PaperTrend: Sendable {
   /// The name of a trend's slope in a row.
-  public static let slope = "slope"
+  package static let slope = "slope"
   /// The name of a trend's value at 0 in a row.
-  public static let intercept = "intercept"
+  package static let intercept = "intercept"
 
   /// A short name, different from those of all experiments.
-  public var id: String
+  package var id: String
   /// The name of the figure in the experiments' samples.
-  public var value: String
+  package var value: String
   /// The experiments, each with its `x`.
-  public var places: [PaperPlace]
+  package var places: [PaperPlace]
 
   /// Creates a trend.
-  public init(id: String, value: String, places: [PaperPlace]) {
+  package init(id: String, value: String, places: [PaperPlace]) {
     self.id = id
     self.value = value
     self.places = places

@@ -1,18 +1,18 @@
 // From the runs of a table's experiments to the data of its plots.
 
 /// A point of a mean curve.
-public struct PaperBandPoint: Sendable, Equatable {
+package struct PaperBandPoint: Sendable, Equatable {
   /// Where.
-  public var x: Double
+  package var x: Double
   /// The mean over the runs.
-  public var mean: Double
+  package var mean: Double
   /// The least of the runs.
-  public var low: Double
+  package var low: Double
   /// The greatest of the runs.
-  public var high: Double
+  package var high: Double
 
   /// Creates a point.
-  public init(x: Double, mean: Double, low: Double, high: Double) {
+  package init(x: Double, mean: Double, low: Double, high: Double) {
     self.x = x
     self.mean = mean
     self.low = low
@@ -21,7 +21,7 @@ public struct PaperBandPoint: Sendable, Equatable {
 }
 
 /// The data of one series.
-public enum PaperSeriesData: Sendable, Equatable {
+package enum PaperSeriesData: Sendable, Equatable {
   /// A curve over the runs, in the order of `x`.
   case band([PaperBandPoint])
   /// Points with nothing around them, in the order of `x`.
@@ -31,14 +31,14 @@ public enum PaperSeriesData: Sendable, Equatable {
 }
 
 /// A bar of a histogram.
-public struct PaperShare: Sendable, Equatable {
+package struct PaperShare: Sendable, Equatable {
   /// The whole number that was counted.
-  public var bin: Int
+  package var bin: Int
   /// Its share of all counts, 0 to 1.
-  public var share: Double
+  package var share: Double
 
   /// Creates a bar.
-  public init(bin: Int, share: Double) {
+  package init(bin: Int, share: Double) {
     self.bin = bin
     self.share = share
   }
@@ -51,7 +51,7 @@ extension PaperSeries {
   /// The data for the series; points that are not finite are left out.
   ///
   /// - Parameter runs: The runs of each experiment by its `id`, in the order of the seeds.
-  public func data(_ runs: [String: [PaperRun]]) -> PaperSeriesData {
+  package func data(_ runs: [String: [PaperRun]]) -> PaperSeriesData {
     switch source {
     case .curve(let experiment, let name):
       return .band(meanCurve((runs[experiment] ?? []).compactMap { $0.sample?.curves[name] }))
@@ -75,7 +75,7 @@ extension PaperSeries {
 /// Between two of its points a run's curve is taken as straight. After the end of its curve, a run keeps the last
 /// value, as coverage does; before the first point it does not count. More than 600 places are thinned out evenly,
 /// with the first and the last kept.
-public func meanCurve(_ curves: [[PaperPoint]]) -> [PaperBandPoint] {
+package func meanCurve(_ curves: [[PaperPoint]]) -> [PaperBandPoint] {
   let curves = curves.map { curve in
     // Of several points at one place the last one holds, as at a step.
     var clean: [PaperPoint] = []
@@ -127,7 +127,7 @@ private func shares(_ histograms: [[Int: Int]]) -> [PaperShare] {
 extension PaperTable {
   /// The table's plots, and behind them one for each curve or histogram of the samples that none of them
   /// shows: nothing that was measured is left out of the report.
-  public func allPlots(_ runs: [String: [PaperRun]]) -> [PaperPlot] {
+  package func allPlots(_ runs: [String: [PaperRun]]) -> [PaperPlot] {
     plots + missing(.curve, runs) + missing(.histogram, runs)
   }
 

@@ -1,46 +1,46 @@
 // From the runs of a table's experiments to its rows: figures, intervals and verdicts.
 
 /// One run of an experiment.
-public struct PaperRun: Sendable {
+package struct PaperRun: Sendable {
   /// The seed it had.
-  public var seed: UInt64
+  package var seed: UInt64
   /// The measured values; nil when it failed.
-  public var sample: PaperSample?
+  package var sample: PaperSample?
   /// Why it failed; nil when it did not.
-  public var failure: String?
+  package var failure: String?
 
   /// A run that measured something.
-  public init(seed: UInt64, sample: PaperSample) {
+  package init(seed: UInt64, sample: PaperSample) {
     self.seed = seed
     self.sample = sample
   }
 
   /// A run that failed.
-  public init(seed: UInt64, failure: String) {
+  package init(seed: UInt64, failure: String) {
     self.seed = seed
     self.failure = failure
   }
 }
 
 /// A row with its measured value.
-public struct PaperResult: Sendable {
+package struct PaperResult: Sendable {
   /// The row.
-  public var row: PaperRow
+  package var row: PaperRow
   /// The figure of each run that has it, in the order of the seeds; empty for a trend.
-  public var samples: [(seed: UInt64, value: Double)] = []
+  package var samples: [(seed: UInt64, value: Double)] = []
   /// All of them together; nil when there is none that can be summed up.
-  public var summary: PaperSummary?
+  package var summary: PaperSummary?
   /// Whether the row is reached.
-  public var verdict: PaperVerdict
+  package var verdict: PaperVerdict
   /// A remark for readers, such as why there is no figure; empty without one.
-  public var note: String
+  package var note: String
 }
 
 extension PaperTable {
   /// The rows with the results of the experiments' runs, in the order of the rows.
   ///
   /// - Parameter runs: The runs of each experiment by its `id`, in the order of the seeds.
-  public func results(_ runs: [String: [PaperRun]]) -> [PaperResult] {
+  package func results(_ runs: [String: [PaperRun]]) -> [PaperResult] {
     rows.map { row in
       if let trend = trends.first(where: { $0.id == row.experiment }) {
         return result(of: row, trend: trend, runs)

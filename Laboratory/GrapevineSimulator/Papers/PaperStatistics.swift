@@ -3,24 +3,24 @@
 /// The runs' numbers, summed up.
 ///
 /// The order of the numbers decides the last digit of the sums, so callers give them in the order of the seeds.
-public struct PaperSummary: Sendable, Equatable {
+package struct PaperSummary: Sendable, Equatable {
   /// How many numbers there are, at least 1.
-  public let count: Int
+  package let count: Int
   /// Their mean.
-  public let mean: Double
+  package let mean: Double
   /// Their standard deviation, with `count - 1` degrees of freedom; nil of a single number.
-  public let standardDeviation: Double?
+  package let standardDeviation: Double?
   /// The 95 % confidence interval of the mean by Student's t; nil of a single number, which says nothing about
   /// how far the next would be.
-  public let interval: ClosedRange<Double>?
+  package let interval: ClosedRange<Double>?
   /// The least number.
-  public let minimum: Double
+  package let minimum: Double
   /// The greatest number.
-  public let maximum: Double
+  package let maximum: Double
 
   /// Sums up numbers; nil when there is none, or one that is not finite, or when a sum is too large for a
   /// number.
-  public init?(_ numbers: [Double]) {
+  package init?(_ numbers: [Double]) {
     guard let least = numbers.min(), let most = numbers.max(), numbers.allSatisfy(\.isFinite) else {
       return nil
     }
@@ -57,7 +57,7 @@ public struct PaperSummary: Sendable, Equatable {
 }
 
 /// Student's t distribution, as far as 95 % confidence intervals need it.
-public enum StudentT {
+package enum StudentT {
   /// The quantiles for 1 to 10 degrees of freedom, to 13 digits.
   private static let few: [Double] = [
     12.706204736175, 4.3026527297495, 3.1824463052837, 2.7764451051978, 2.5705818356363, 2.4469118511450,
@@ -70,7 +70,7 @@ public enum StudentT {
   /// Mathematical Functions, 26.7.5, which is at most 5e-6 too small from 11 degrees of freedom on.
   ///
   /// - Parameter degrees: Degrees of freedom; below 1 there is no bound, and infinity is returned.
-  public static func quantile975(degrees: Int) -> Double {
+  package static func quantile975(degrees: Int) -> Double {
     guard degrees > 0 else { return .infinity }
     guard degrees > few.count else { return few[degrees - 1] }
     let v = Double(degrees)
@@ -81,16 +81,16 @@ public enum StudentT {
 }
 
 /// A straight line through points by least squares.
-public struct PaperRegression: Sendable, Equatable {
+package struct PaperRegression: Sendable, Equatable {
   /// How much `y` grows with 1 of `x`.
-  public let slope: Double
+  package let slope: Double
   /// The line's `y` where `x` is 0.
-  public let intercept: Double
+  package let intercept: Double
   /// The slope's 95 % confidence interval by Student's t with two degrees of freedom fewer than points; nil of
   /// two points, through which a line always goes.
-  public let slopeInterval: ClosedRange<Double>?
+  package let slopeInterval: ClosedRange<Double>?
   /// The points that were used.
-  public let count: Int
+  package let count: Int
 }
 
 /// The line through `points` with the least sum of squared distances in `y`; the errors are taken as
@@ -100,7 +100,7 @@ public struct PaperRegression: Sendable, Equatable {
 /// that grows with the logarithm of the size has a slope over the logarithm: give that as `x`.
 ///
 /// - Returns: Nil with fewer than two different `x`, or when a number is not finite.
-public func regression(_ points: [PaperPoint]) -> PaperRegression? {
+package func regression(_ points: [PaperPoint]) -> PaperRegression? {
   let count = Double(points.count)
   guard points.count >= 2, points.allSatisfy({ $0.x.isFinite && $0.y.isFinite }) else { return nil }
   let x = points.reduce(0) { $0 + $1.x } / count

@@ -5,47 +5,47 @@
 // them.
 
 /// The values that one run of an experiment measured.
-public struct PaperSample: Sendable, Equatable {
+package struct PaperSample: Sendable, Equatable {
   /// The figures, by name.
-  public var values: [String: Double] = [:]
+  package var values: [String: Double] = [:]
   /// Curves to plot, by name: points in the order of `x`, averaged over the seeds as `meanCurve` says.
-  public var curves: [String: [PaperPoint]] = [:]
+  package var curves: [String: [PaperPoint]] = [:]
   /// How often each whole number occurred, by name; added up over the seeds.
-  public var histograms: [String: [Int: Int]] = [:]
+  package var histograms: [String: [Int: Int]] = [:]
 
   /// Creates a sample without a figure.
-  public init() {}
+  package init() {}
 }
 
 /// A point of a curve.
-public struct PaperPoint: Sendable, Equatable {
+package struct PaperPoint: Sendable, Equatable {
   /// Where.
-  public var x: Double
+  package var x: Double
   /// How much.
-  public var y: Double
+  package var y: Double
 
   /// Creates a point.
-  public init(x: Double, y: Double) {
+  package init(x: Double, y: Double) {
     self.x = x
     self.y = y
   }
 }
 
 /// Something that can be run with any seed.
-public struct PaperExperiment: Sendable {
+package struct PaperExperiment: Sendable {
   /// A short name, unique among all tables.
-  public var id: String
+  package var id: String
   /// The experiment, in a few words.
-  public var title: String
+  package var title: String
   /// Runs that the table asks for, each with a seed of its own.
-  public var seeds: Int
+  package var seeds: Int
   /// Whether it is run alone, because it needs most of the machine's memory.
-  public var isHeavy: Bool
+  package var isHeavy: Bool
   /// Runs it once. The closure it is given may be told the share that is done, 0 to 1.
-  public var run: @Sendable (_ seed: UInt64, _ progress: (Double) -> Void) throws -> PaperSample
+  package var run: @Sendable (_ seed: UInt64, _ progress: (Double) -> Void) throws -> PaperSample
 
   /// Creates an experiment.
-  public init(
+  package init(
     id: String, title: String, seeds: Int, isHeavy: Bool = false,
     run: @escaping @Sendable (_ seed: UInt64, _ progress: (Double) -> Void) throws -> PaperSample
   ) {
@@ -58,7 +58,7 @@ public struct PaperExperiment: Sendable {
 }
 
 /// The limit for a figure.
-public enum PaperReach: Sendable, Equatable {
+package enum PaperReach: Sendable, Equatable {
   /// The mean over the seeds is at most this.
   case atMost(Double)
   /// The mean over the seeds is at least this.
@@ -73,22 +73,22 @@ public enum PaperReach: Sendable, Equatable {
 }
 
 /// One line of a table.
-public struct PaperRow: Sendable {
+package struct PaperRow: Sendable {
   /// The experiment that measures it, or the trend; one of the same table.
-  public var experiment: String
+  package var experiment: String
   /// The name of the figure in the experiment's samples, or of the trend.
-  public var value: String
+  package var value: String
   /// The measured quantity, in words.
-  public var title: String
+  package var title: String
   /// The paper's figure as it is known, with how it is known; empty when there is none.
-  public var paper: String
+  package var paper: String
   /// A bound for any protocol; empty when none is known.
-  public var limit: String
+  package var limit: String
   /// The limit for our value.
-  public var reach: PaperReach
+  package var reach: PaperReach
 
   /// Creates a row.
-  public init(
+  package init(
     _ title: String, experiment: String, value: String, paper: String = "", limit: String = "",
     reach: PaperReach
   ) {
@@ -102,26 +102,26 @@ public struct PaperRow: Sendable {
 }
 
 /// A table of a paper, with its experiments.
-public struct PaperTable: Sendable {
+package struct PaperTable: Sendable {
   /// A short name for the command line.
-  public var id: String
+  package var id: String
   /// The table's subject.
-  public var title: String
+  package var title: String
   /// Authors, venue, year and table.
-  public var source: String
+  package var source: String
   /// The conditions, in a sentence or a few: sizes, delays, the quantities counted.
-  public var setup: String
+  package var setup: String
   /// The experiments to run.
-  public var experiments: [PaperExperiment]
+  package var experiments: [PaperExperiment]
   /// The rows to print.
-  public var rows: [PaperRow]
+  package var rows: [PaperRow]
   /// Lines through the figures of several experiments, which rows may name instead of an experiment.
-  public var trends: [PaperTrend]
+  package var trends: [PaperTrend]
   /// The plots of the report; curves and histograms that are in no plot are drawn behind these.
-  public var plots: [PaperPlot]
+  package var plots: [PaperPlot]
 
   /// Creates a table.
-  public init(
+  package init(
     id: String, title: String, source: String, setup: String, experiments: [PaperExperiment],
     rows: [PaperRow], trends: [PaperTrend] = [], plots: [PaperPlot] = []
   ) {

@@ -1,9 +1,9 @@
 // Every table that is reproduced, in the order in which they are printed.
 
 /// The papers' tables.
-public enum PaperTables {
+package enum PaperTables {
   /// All of them.
-  public static let all: [PaperTable] =
+  package static let all: [PaperTable] =
     DemersTables.all + PushThenPullTable.all + scamp + [
       HyParViewTables.stable,
       HyParViewTables.crash,

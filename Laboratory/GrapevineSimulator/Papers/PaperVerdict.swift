@@ -1,7 +1,7 @@
 // Whether a figure keeps the limit of its row in a paper's table.
 
 /// The verdict on a row.
-public enum PaperVerdict: String, Sendable {
+package enum PaperVerdict: String, Sendable {
   /// The figure is within its limit.
   case yes
   /// It is not, or there is none.
@@ -12,7 +12,7 @@ public enum PaperVerdict: String, Sendable {
   case shown
 
   /// Whether the row is as it should be.
-  public var isReached: Bool { self == .yes || self == .shown }
+  package var isReached: Bool { self == .yes || self == .shown }
 }
 
 extension PaperReach {
@@ -25,7 +25,7 @@ extension PaperReach {
   ///   by less than the runs can resolve is accepted, and a figure that is right is refused once in 20 times
   ///   where the rounding is small.
   /// - `shown` is never judged.
-  public func verdict(_ summary: PaperSummary) -> PaperVerdict {
+  package func verdict(_ summary: PaperSummary) -> PaperVerdict {
     switch self {
     case .atMost(let limit): return summary.mean <= limit ? .yes : .no
     case .atLeast(let limit): return summary.mean >= limit ? .yes : .no

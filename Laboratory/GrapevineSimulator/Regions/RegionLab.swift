@@ -3,9 +3,9 @@
 import GrapevineCore
 
 /// A cluster of several regions, a trouble, and messages through it.
-public struct RegionLab: Sendable {
+package struct RegionLab: Sendable {
   /// The trouble, which begins after the first ten messages.
-  public enum Trouble: String, Sendable, CaseIterable {
+  package enum Trouble: String, Sendable, CaseIterable {
     /// Nothing happens.
     case none = "no trouble"
     /// One region is cut off for a minute.
@@ -15,19 +15,19 @@ public struct RegionLab: Sendable {
   }
 
   /// The sites and their delays.
-  public var sites = SiteDelays.world
+  package var sites = SiteDelays.world
   /// Members in each region.
-  public var members = 100
+  package var members = 100
   /// Bytes of a message.
-  public var bytes = 64
+  package var bytes = 64
   /// Messages after the first ten, one a second.
-  public var messages = 70
+  package var messages = 70
   /// Seconds between the last join and the first message. By then, members that measure have found their places.
-  public var settling: Int { hurriedSettling ?? (nearness == .measured ? 300 : 30) }
+  package var settling: Int { hurriedSettling ?? (nearness == .measured ? 300 : 30) }
   /// Another time, for a cluster that has hardly found its shape.
   var hurriedSettling: Int?
   /// How members know which others are near.
-  public enum Nearness: String, Sendable, CaseIterable {
+  package enum Nearness: String, Sendable, CaseIterable {
     /// They do not, and choose neighbours by chance.
     case unknown = "by chance"
     /// They measure round trips.
@@ -37,38 +37,38 @@ public struct RegionLab: Sendable {
   }
 
   /// How members know which others are near.
-  public var nearness = Nearness.unknown
+  package var nearness = Nearness.unknown
   /// The trouble.
-  public var trouble = Trouble.none
+  package var trouble = Trouble.none
   /// The seed of everything.
-  public var seed: UInt64
+  package var seed: UInt64
 
   /// Creates the setup with a seed.
-  public init(seed: UInt64) { self.seed = seed }
+  package init(seed: UInt64) { self.seed = seed }
 
   /// The measured values.
-  public struct Outcome: Sendable {
+  package struct Outcome: Sendable {
     /// Copies of a message that passed between regions, mean after the first ten.
-    public var copies = 0.0
+    package var copies = 0.0
     /// Bytes that passed between regions for a message, upkeep among them.
-    public var bytes = 0.0
+    package var bytes = 0.0
     /// Half of the messages after the first ten were everywhere after so many seconds.
-    public var median = 0.0
+    package var median = 0.0
     /// As `median`, for 99 of 100 messages.
-    public var p99 = 0.0
+    package var p99 = 0.0
     /// The promised deliveries.
-    public var expected = 0
+    package var expected = 0
     /// Of these, how many took place.
-    public var delivered = 0
+    package var delivered = 0
     /// Deliveries beyond one at a node, and damaged ones.
-    public var wrong = 0
+    package var wrong = 0
     /// How wrong half of the estimated round trips between two members are at most, as a share of the true one.
-    public var estimateError = 0.0
+    package var estimateError = 0.0
     /// Datagrams that all nodes sent.
-    public var datagrams: UInt64 = 0
+    package var datagrams: UInt64 = 0
 
     /// Whether every message arrived once everywhere.
-    public var holds: Bool { expected > 0 && delivered == expected && wrong == 0 }
+    package var holds: Bool { expected > 0 && delivered == expected && wrong == 0 }
   }
 
   private static let second: Nanoseconds = 1_000_000_000
@@ -78,7 +78,7 @@ public struct RegionLab: Sendable {
   /// Runs it.
   ///
   /// - Throws: `ConfigurationError` when the nodes' configuration is invalid.
-  public func run() throws(ConfigurationError) -> Outcome {
+  package func run() throws(ConfigurationError) -> Outcome {
     var model = NetworkModel()
     model.latency = .sites(sites)
     model.jitter = 0.1
@@ -183,7 +183,7 @@ extension Simulation {
 
 extension SiteDelays {
   /// Six regions of the world: the table of `Scenarios/regions.csv`.
-  public static let world: SiteDelays = {
+  package static let world: SiteDelays = {
     let table = """
       region,us-east,us-west,europe,india,japan,brazil
       us-east,1,32,40,100,80,60

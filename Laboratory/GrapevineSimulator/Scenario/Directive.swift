@@ -126,12 +126,12 @@ struct ScenarioLine {
 }
 
 /// Why a file that a scenario names cannot be read.
-public struct FileProblem: Error, Equatable, Sendable {
+package struct FileProblem: Error, Equatable, Sendable {
   /// The reason, as in "found FILE, reason".
-  public var reason: String
+  package var reason: String
 
   /// Creates a problem.
-  public init(reason: String) { self.reason = reason }
+  package init(reason: String) { self.reason = reason }
 }
 
 extension Directive {

@@ -10,7 +10,7 @@ extension Scenario {
   ///   - file: Its name in errors.
   ///   - readFile: Reads a file that the scenario names, such as a matrix of delays.
   /// - Throws: `ScenarioError` for the first line that cannot be understood or contradicts another.
-  public init(
+  package init(
     parsing bytes: [UInt8], file: String,
     readFile: @escaping (String) -> Result<[UInt8], FileProblem> = { _ in
       .failure(FileProblem(reason: "which nobody reads here"))
@@ -24,7 +24,7 @@ extension Scenario {
   }
 
   /// Every kind of line as it is written, and its purpose: for help.
-  public static var grammar: [(usage: String, help: String)] {
+  package static var grammar: [(usage: String, help: String)] {
     Directive.all.map { ($0.usage, $0.help) }
   }
 }

@@ -5,17 +5,17 @@ import GrapevineCore
 /// A scenario: a cluster, its network, events in virtual time, and expectations.
 ///
 /// The grammar is that of `Directive.all`; `Docs/simulator.md` explains it.
-public struct Scenario: Sendable {
+package struct Scenario: Sendable {
   /// The file it was read from, as it was named.
-  public let name: String
+  package let name: String
   /// Processes in the cluster, 2 to `nodesLimit`.
-  public var nodes: Int
+  package var nodes: Int
   /// The configuration of the nodes.
-  public var configuration: Configuration
+  package var configuration: Configuration
   /// The network at the start.
-  public var network = NetworkModel()
+  package var network = NetworkModel()
   /// When the faults end, after which everything must be repaired.
-  public internal(set) var end: Duration
+  package internal(set) var end: Duration
 
   /// How far the clocks of the processes are from virtual time and from each other.
   var skew: ClockSkew?
@@ -26,22 +26,22 @@ public struct Scenario: Sendable {
   var expectations: [ScenarioExpectation] = []
 
   /// The greatest length of a scenario's file, and of those that it names, in bytes.
-  public static let bytesLimit = TextLines.bytesLimit
+  package static let bytesLimit = TextLines.bytesLimit
   /// The greatest number of processes.
-  public static let nodesLimit = 100_000
+  package static let nodesLimit = 100_000
   /// The greatest number of messages of one scenario.
-  public static let messagesLimit = 100_000
+  package static let messagesLimit = 100_000
   /// The greatest number of messages times processes: each takes four bytes of the ledger.
-  public static let deliveriesLimit = 200_000_000
+  package static let deliveriesLimit = 200_000_000
   /// The greatest number of steps of one scenario.
-  public static let stepsLimit = 1_000
+  package static let stepsLimit = 1_000
   /// The greatest number of bytes in the loads of one scenario: the ledger keeps them.
   static let loadLimit: Int = 500_000_000
   /// How long a run goes on after the faults end when not everything is repaired.
-  public static let patience = Duration.seconds(240)
+  package static let patience = Duration.seconds(240)
 
   /// Messages that are broadcast.
-  public var messages: Int {
+  package var messages: Int {
     steps.reduce(0) { total, step in
       switch step.action {
       case .broadcast(let plan): total + plan.count

@@ -3,67 +3,67 @@
 import GrapevineCore
 
 /// The result of one run of a scenario.
-public struct ScenarioReport: Sendable, Equatable {
+package struct ScenarioReport: Sendable, Equatable {
   /// How far the deliveries were at a time after their broadcast.
-  public struct Coverage: Sendable, Equatable {
+  package struct Coverage: Sendable, Equatable {
     /// The time since the broadcast.
-    public var time: Duration
+    package var time: Duration
     /// The share of all deliveries, at any level, that had taken place.
-    public var share: Double
+    package var share: Double
   }
 
   /// One expectation and the measured value.
-  public struct Verdict: Sendable, Equatable {
+  package struct Verdict: Sendable, Equatable {
     /// The expectation, as a scenario writes it.
-    public var expected: String
+    package var expected: String
     /// The measured value.
-    public var measured: String
+    package var measured: String
     /// Whether it is as expected.
-    public var holds: Bool
+    package var holds: Bool
   }
 
   /// The seed of the run.
-  public var seed: UInt64
+  package var seed: UInt64
   /// How the reliable level fared.
-  public var reliability: ReliabilityReport
+  package var reliability: ReliabilityReport
   /// Broadcasts that no sender could make: none was connected, or all had full logs.
-  public var skipped: Int
+  package var skipped: Int
   /// Processes that are members at the end.
-  public var members: Int
+  package var members: Int
   /// Processes that nobody took in.
-  public var strangers: Int
+  package var strangers: Int
   /// Deliveries of messages of any level that should have taken place.
-  public var deliveriesExpected: Int
+  package var deliveriesExpected: Int
   /// Of these, how many did.
-  public var deliveries: Int
+  package var deliveries: Int
   /// Deliveries over time: at 1, 2 and 5 times each power of ten, up to the last delivery.
-  public var coverage: [Coverage]
+  package var coverage: [Coverage]
   /// Times from the broadcast by which half, 90 %, 99 % and all of the deliveries had taken place.
-  public var quantiles: [Coverage]
+  package var quantiles: [Coverage]
   /// Copies of messages received for one delivery; nil when nothing was delivered.
-  public var copiesPerDelivery: Double?
+  package var copiesPerDelivery: Double?
   /// Copies of a message that passed between sites, mean after the first ten messages; nil where there are no sites
   /// or no more messages.
-  public var crossings: Double?
+  package var crossings: Double?
   /// Bytes of all datagrams that passed between sites since then, for one message.
-  public var bytesCrossed: Double?
+  package var bytesCrossed: Double?
   /// Counts of the datagrams.
-  public var traffic: NetworkCounters
+  package var traffic: NetworkCounters
   /// Times that a member took another one, which ran, to have failed.
-  public var flaps = 0
+  package var flaps = 0
   /// Simulated seconds from the end of the faults until every member took exactly the members to be alive; nil
   /// when they never did, or when the scenario does not ask.
-  public var secondsToAgree: Double?
+  package var secondsToAgree: Double?
   /// Links to running processes that timed out.
   package var timeouts: Int = 0
   /// The figures of the first process's load; nil when there was none, or it was never everywhere.
   package var load: LoadFigures?
   /// Every expectation, in the order of the scenario.
-  public var verdicts: [Verdict] = []
+  package var verdicts: [Verdict] = []
 
   /// Whether everything is as expected, of a run in which something was to be delivered and all came to be
   /// members.
-  public var holds: Bool {
+  package var holds: Bool {
     (deliveriesExpected > 0 || load != nil) && strangers == 0 && verdicts.allSatisfy(\.holds)
   }
 }
@@ -75,7 +75,7 @@ extension Scenario {
   ///   - seed: Decides everything that is left to chance.
   ///   - progress: Told the simulated second about once a second.
   /// - Throws: `ConfigurationError` when `configuration` was changed to one that cannot work.
-  public func run(
+  package func run(
     seed: UInt64, progress: (Int) -> Void = { _ in }
   ) throws(ConfigurationError) -> ScenarioReport {
     var report: ScenarioReport = try runOnce(seed: seed, progress: progress)

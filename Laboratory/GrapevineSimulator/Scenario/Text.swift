@@ -3,16 +3,16 @@
 import GrapevineCore
 
 /// Something in a scenario, or in a file that it names, that cannot be understood.
-public struct ScenarioError: Error, Equatable, Sendable, CustomStringConvertible {
+package struct ScenarioError: Error, Equatable, Sendable, CustomStringConvertible {
   /// The file, as it was named.
-  public var file: String
+  package var file: String
   /// The line, from 1.
-  public var line: Int
+  package var line: Int
   /// The text found and the values allowed.
-  public var message: String
+  package var message: String
 
   /// File, line and message, as compilers print them.
-  public var description: String { "\(printable(file)):\(line): \(message)" }
+  package var description: String { "\(printable(file)):\(line): \(message)" }
 }
 
 /// The lines of a file that say something, without comments.

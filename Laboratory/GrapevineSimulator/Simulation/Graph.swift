@@ -3,20 +3,20 @@
 import GrapevineCore
 
 /// An undirected or directed graph over numbered vertices, as it was at one moment.
-public struct Graph: Sendable {
+package struct Graph: Sendable {
   /// The neighbours of each vertex; empty for vertices that are not there.
-  public var edges: [[Int32]]
+  package var edges: [[Int32]]
   /// The vertices that are there.
-  public var vertices: [Int]
+  package var vertices: [Int]
 
   /// Creates a graph.
-  public init(edges: [[Int32]], vertices: [Int]) {
+  package init(edges: [[Int32]], vertices: [Int]) {
     self.edges = edges
     self.vertices = vertices
   }
 
   /// The hops from one vertex to every other; -1 where there is no way.
-  public func hops(from source: Int) -> [Int32] {
+  package func hops(from source: Int) -> [Int32] {
     var hops = [Int32](repeating: -1, count: edges.count)
     hops[source] = 0
     var frontier = [Int32(source)]
@@ -33,7 +33,7 @@ public struct Graph: Sendable {
   }
 
   /// The mean and the greatest number of hops from some vertices to all that they reach.
-  public func pathLength(from sources: [Int]) -> (mean: Double, longest: Int) {
+  package func pathLength(from sources: [Int]) -> (mean: Double, longest: Int) {
     var sum = 0
     var count = 0
     var longest = 0
@@ -49,7 +49,7 @@ public struct Graph: Sendable {
   }
 
   /// The sizes of the components that links form, greatest first; of an undirected graph.
-  public func components() -> [Int] {
+  package func components() -> [Int] {
     var seen = [Bool](repeating: false, count: edges.count)
     var sizes: [Int] = []
     for vertex in vertices where !seen[vertex] {
@@ -69,7 +69,7 @@ public struct Graph: Sendable {
   }
 
   /// The mean over all vertices of the share of pairs of its neighbours that are neighbours themselves.
-  public func clustering() -> Double {
+  package func clustering() -> Double {
     var sum = 0.0
     for vertex in vertices {
       let neighbours = edges[vertex]
@@ -86,7 +86,7 @@ public struct Graph: Sendable {
 
 extension Simulation {
   /// The links between running nodes, as the nodes see them.
-  public func graph() -> Graph {
+  package func graph() -> Graph {
     var edges = [[Int32]](repeating: [], count: processCount)
     var vertices: [Int] = []
     for process in 0..<processCount where identity(of: process) != nil {

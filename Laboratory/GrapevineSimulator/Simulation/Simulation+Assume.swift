@@ -5,7 +5,7 @@ import GrapevineCore
 extension Simulation {
   /// Adds a process for each vertex of the graph. Their nodes are neighbours along its edges from the start, without
   /// a handshake. The graph must be undirected.
-  public func startAll(_ graph: Graph) throws(ConfigurationError) {
+  package func startAll(_ graph: Graph) throws(ConfigurationError) {
     let first = processes.count
     var identities: [MemberID] = []
     for vertex in graph.edges.indices {
@@ -27,7 +27,7 @@ extension Simulation {
   }
 
   /// Has all running nodes know each other as members, as if each had heard of all others.
-  public func assumeMembers() {
+  package func assumeMembers() {
     let all = processes.indices.compactMap { process in
       identity(of: process).map { (run: $0, endpoint: Self.endpoint(of: process)) }
     }
@@ -46,7 +46,7 @@ extension Graph {
   ///   - count: The number of vertices; even where `degree` is odd.
   ///   - degree: The number of neighbours.
   ///   - generator: Draws the orders.
-  public static func regular(count: Int, degree: Int, using generator: inout Generator) -> Graph {
+  package static func regular(count: Int, degree: Int, using generator: inout Generator) -> Graph {
     var edges = [[Int32]](repeating: [], count: count)
     var order = Array(0..<Int32(truncatingIfNeeded: count))
     func link(_ one: Int32, _ other: Int32) {

@@ -6,7 +6,7 @@ extension Simulation {
   /// Broadcasts from a process.
   ///
   /// - Returns: The origin and sequence number, or nil when the node could not take it or is paused.
-  public func broadcast(_ payload: [UInt8], from process: Int, level: DeliveryLevel = .reliable) -> (
+  package func broadcast(_ payload: [UInt8], from process: Int, level: DeliveryLevel = .reliable) -> (
     origin: MemberID, sequence: UInt64
   )? {
     send(payload, from: process) { try $0.broadcast($1, level: level, now: $2) }
@@ -15,7 +15,7 @@ extension Simulation {
   /// Broadcasts from a process, in a topic and an order.
   ///
   /// - Returns: The origin and sequence number, or nil when the node could not take it or is paused.
-  public func broadcast(
+  package func broadcast(
     _ payload: [UInt8], topic: [UInt8], order: MessageOrder, from process: Int,
     level: DeliveryLevel = .reliable
   ) -> (origin: MemberID, sequence: UInt64)? {
@@ -29,7 +29,8 @@ extension Simulation {
   /// Broadcasts an urgent message from a process.
   ///
   /// - Returns: The origin and sequence number, or nil when the node could not take it or is paused.
-  public func broadcast(urgent payload: [UInt8], from process: Int) -> (origin: MemberID, sequence: UInt64)? {
+  package func broadcast(urgent payload: [UInt8], from process: Int) -> (origin: MemberID, sequence: UInt64)?
+  {
     send(payload, from: process) { try $0.broadcast(urgent: $1, now: $2) }
   }
 

@@ -4,7 +4,7 @@ import GrapevineCore
 
 extension Simulation {
   /// A node's output for its application besides broadcasts and tuples.
-  public enum DirectObservation: Sendable, Equatable {
+  package enum DirectObservation: Sendable, Equatable {
     /// Something was said to it.
     case said(DirectKind, sender: StableID, call: UInt64, payload: [UInt8])
     /// The outcome of a message or a question.
@@ -15,7 +15,7 @@ extension Simulation {
   ///
   /// - Returns: The number that the outcome will carry.
   /// - Throws: `DirectError`; also `notConnected` when the node has crashed.
-  public func send(_ payload: [UInt8], from process: Int, to other: Int) throws(DirectError) -> UInt64 {
+  package func send(_ payload: [UInt8], from process: Int, to other: Int) throws(DirectError) -> UInt64 {
     try command(process) { node, now throws(DirectError) in
       try payload.withUnsafeBufferPointer { bytes throws(DirectError) in
         try node.send(UnsafeRawBufferPointer(bytes), to: Self.stableID(of: other), now: now)
@@ -26,7 +26,7 @@ extension Simulation {
   /// Has a process ask others.
   ///
   /// - Throws: `DirectError`; also `notConnected` when the node has crashed.
-  public func ask(_ payload: [UInt8], from process: Int, _ audience: Audience, lifetime: Duration)
+  package func ask(_ payload: [UInt8], from process: Int, _ audience: Audience, lifetime: Duration)
     throws(DirectError) -> AskedQuestion
   {
     try command(process) { node, now throws(DirectError) in
@@ -40,7 +40,7 @@ extension Simulation {
   ///
   /// - Throws: `DirectError`; also `notConnected` when the node has crashed.
   @discardableResult
-  public func answer(_ question: UInt64, with payload: [UInt8], from process: Int) throws(DirectError)
+  package func answer(_ question: UInt64, with payload: [UInt8], from process: Int) throws(DirectError)
     -> UInt64
   {
     try command(process) { node, now throws(DirectError) in
@@ -53,7 +53,7 @@ extension Simulation {
   /// Counts the members that have a message of a process.
   ///
   /// - Throws: `DirectError`; also `notConnected` when the node has crashed.
-  public func requestReceipts(for sequence: UInt64, of process: Int, lifetime: Duration) throws(DirectError)
+  package func requestReceipts(for sequence: UInt64, of process: Int, lifetime: Duration) throws(DirectError)
     -> UInt64
   {
     try command(process) { node, now throws(DirectError) in

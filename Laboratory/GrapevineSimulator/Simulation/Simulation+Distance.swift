@@ -4,14 +4,14 @@ import GrapevineCore
 
 extension Simulation {
   /// The round trip between two processes that the node of an observer expects; nil while it knows no coordinate of one.
-  public func estimate(from one: Int, to other: Int, at observer: Int) -> (
+  package func estimate(from one: Int, to other: Int, at observer: Int) -> (
     estimate: Nanoseconds, error: Double
   )? {
     processes[observer].node?.pointee.roundTrip(from: Self.stableID(of: one), to: Self.stableID(of: other))
   }
 
   /// The shortest round trip between two processes, where links have delays of their own.
-  public func leastRoundTrip(_ one: Int, _ other: Int) -> Nanoseconds {
+  package func leastRoundTrip(_ one: Int, _ other: Int) -> Nanoseconds {
     leastDelay(from: one, to: other) + leastDelay(from: other, to: one)
   }
 
@@ -22,7 +22,7 @@ extension Simulation {
 
   /// How wrong the estimates of random members are for random pairs of others, as shares of the true round trip, in
   /// order. Estimates that are missing count as infinity.
-  public func estimateErrors(pairs: Int, using generator: inout Generator) -> [Double] {
+  package func estimateErrors(pairs: Int, using generator: inout Generator) -> [Double] {
     let members = (0..<processCount).filter { lifecycle(of: $0) == .connected }
     guard members.count > 1 else { return [] }
     return (0..<pairs).map { _ -> Double in

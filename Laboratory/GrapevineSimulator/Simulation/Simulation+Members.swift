@@ -4,19 +4,19 @@ import GrapevineCore
 
 extension Simulation {
   /// Which member the node of a process is, over all its runs: simulated nodes have no names, so its address says.
-  public static func stableID(of process: Int) -> StableID { StableID(address: endpoint(of: process)) }
+  package static func stableID(of process: Int) -> StableID { StableID(address: endpoint(of: process)) }
 
   /// The members that the node of a process knows, itself among them, in no particular order; empty after a crash
   /// and of a node that keeps no list.
-  public func members(of process: Int) -> [Member] { processes[process].node?.pointee.members ?? [] }
+  package func members(of process: Int) -> [Member] { processes[process].node?.pointee.members ?? [] }
 
   /// The record that one process's node has of another process; nil when it does not know it.
-  public func member(of process: Int, seenBy observer: Int) -> Member? {
+  package func member(of process: Int, seenBy observer: Int) -> Member? {
     processes[observer].node?.pointee.member(Self.stableID(of: process))
   }
 
   /// The number of members in each status that the node of a process knows; zero after a crash.
-  public func memberCounts(of process: Int) -> MemberCounts {
+  package func memberCounts(of process: Int) -> MemberCounts {
     processes[process].node?.pointee.memberCounts ?? MemberCounts()
   }
 
@@ -32,12 +32,12 @@ extension Simulation {
   }
 
   /// How much the node of a process doubts itself, Lifeguard's local health multiplier: 0, well, to 8.
-  public func localHealth(of process: Int) -> Int { processes[process].node?.pointee.localHealth ?? 0 }
+  package func localHealth(of process: Int) -> Int { processes[process].node?.pointee.localHealth ?? 0 }
 
   /// Whether every connected node takes exactly the connected nodes to be alive, in their present runs, and suspects nobody.
   ///
   /// Counts are compared first, and of equal lists only one is read, so that frequent calls cost little.
-  public func isMembershipComplete() -> Bool {
+  package func isMembershipComplete() -> Bool {
     let connected = processes.indices.filter { lifecycle(of: $0) == .connected }
     guard let first = connected.first else { return true }
     let fingerprint = processes[first].node?.pointee.memberFingerprint

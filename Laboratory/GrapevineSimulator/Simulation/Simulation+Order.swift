@@ -7,17 +7,17 @@ extension Simulation {
   ///
   /// - Returns: Whether it does: there is a node, and it has room for one more.
   @discardableResult
-  public func subscribe(_ topic: [UInt8], at process: Int) -> Bool {
+  package func subscribe(_ topic: [UInt8], at process: Int) -> Bool {
     topic.withUnsafeBytes { topic in
       (try? processes[process].node?.pointee.subscribe(topic)) != nil
     }
   }
 
   /// Has the node of a process hear a topic no longer.
-  public func unsubscribe(_ topic: [UInt8], at process: Int) {
+  package func unsubscribe(_ topic: [UInt8], at process: Int) {
     topic.withUnsafeBytes { topic in processes[process].node?.pointee.unsubscribe(topic) }
   }
 
   /// The number of messages that wait at the node of a process for others to be delivered before them.
-  public func heldBackCount(at process: Int) -> Int { processes[process].node?.pointee.heldBackCount ?? 0 }
+  package func heldBackCount(at process: Int) -> Int { processes[process].node?.pointee.heldBackCount ?? 0 }
 }

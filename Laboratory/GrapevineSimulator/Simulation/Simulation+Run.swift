@@ -4,7 +4,7 @@ import GrapevineCore
 
 extension Simulation {
   /// Handles everything that happens up to `time`.
-  public func run(until time: Instant) {
+  package func run(until time: Instant) {
     while let next = queue.nextTime, next <= time, let event = queue.removeFirst() {
       now = event.time
       eventCount += 1

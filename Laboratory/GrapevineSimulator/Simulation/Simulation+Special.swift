@@ -23,7 +23,7 @@ extension Simulation {
   }
 
   /// The reading of a process's clock: virtual time, unless `setClock` changed it.
-  public func clock(of process: Int) -> Instant {
+  package func clock(of process: Int) -> Instant {
     hasSpecial ? processes[process].special?.clock.reading(at: now) ?? now : now
   }
 
@@ -34,7 +34,7 @@ extension Simulation {
   ///   - partsPerMillion: The gain from now on against virtual time, or the loss when negative; brought between
   ///     -500,000 and 1,000,000.
   ///   - ahead: How far it jumps ahead first. Clocks of nodes never go backwards.
-  public func setClock(of process: Int, partsPerMillion: Int, ahead: Duration = .zero) {
+  package func setClock(of process: Int, partsPerMillion: Int, ahead: Duration = .zero) {
     special(process).clock.change(
       at: now, partsPerMillion: partsPerMillion, ahead: min(ahead.asNanoseconds, 1 << 60))
     // Deadlines of the node are now at other times.
@@ -43,7 +43,7 @@ extension Simulation {
   }
 
   /// Gives a process an access link of its own, or with nil that of the network model again.
-  public func setBandwidth(_ bandwidth: Bandwidth?, of process: Int) {
+  package func setBandwidth(_ bandwidth: Bandwidth?, of process: Int) {
     special(process).bandwidth = bandwidth
   }
 
@@ -56,7 +56,7 @@ extension Simulation {
   /// - Parameters:
   ///   - inbound: The probability, brought between 0 and 1.
   ///   - process: The number of the process.
-  public func setLoss(inbound: Double, of process: Int) {
+  package func setLoss(inbound: Double, of process: Int) {
     special(process).inboundLoss = min(max(inbound, 0), 1)
   }
 

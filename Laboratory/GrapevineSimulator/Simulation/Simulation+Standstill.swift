@@ -46,19 +46,19 @@ struct Standstill {
 
 extension Simulation {
   /// Whether a process is paused.
-  public func isPaused(_ process: Int) -> Bool {
+  package func isPaused(_ process: Int) -> Bool {
     hasSpecial && processes[process].special?.standstill.pauseEnd != nil
   }
 
   /// Whether a process is blocked.
-  public func isBlocked(_ process: Int) -> Bool {
+  package func isBlocked(_ process: Int) -> Bool {
     hasSpecial && processes[process].special?.standstill.blockEnd != nil
   }
 
   /// Stops a process for a while, as a scheduler or a collector of garbage does: it sends nothing and handles
   /// nothing, datagrams wait in its receive buffer, and its timers fire when it goes on. A pause within a pause
   /// makes it longer. Does nothing to a process without a node.
-  public func pause(_ process: Int, for duration: Duration) {
+  package func pause(_ process: Int, for duration: Duration) {
     stop(process, for: duration, \.pauseEnd)
   }
 
@@ -69,7 +69,7 @@ extension Simulation {
   /// to `NetworkModel.receiveBufferBytes`. When the block ends, the former leave, and then the latter are handled,
   /// both in their order. A block within a block makes it longer. In a pause the timers stop too; when a pause and a
   /// block overlap, nothing is handled or leaves before both have ended. Does nothing to a process without a node.
-  public func block(_ process: Int, for duration: Duration) {
+  package func block(_ process: Int, for duration: Duration) {
     stop(process, for: duration, \.blockEnd)
   }
 

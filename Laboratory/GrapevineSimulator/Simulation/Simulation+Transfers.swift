@@ -6,7 +6,7 @@ extension Simulation {
   /// Broadcasts a large message from a process, in a topic and an order if they are given.
   ///
   /// - Returns: Which message it is, or nil when the node could not take it or is paused.
-  public func broadcast(
+  package func broadcast(
     large content: LargeContent, topic: [UInt8] = [], order: MessageOrder = .unordered, from process: Int
   ) -> TransferID? {
     guard processes[process].node != nil, !isPaused(process) else { return nil }
@@ -23,7 +23,7 @@ extension Simulation {
   ///
   /// - Returns: Whether there was anything to cancel.
   @discardableResult
-  public func cancelTransfer(_ id: TransferID, at process: Int) -> Bool {
+  package func cancelTransfer(_ id: TransferID, at process: Int) -> Bool {
     guard processes[process].node != nil, !isPaused(process) else { return false }
     let time = clock(of: process)
     let isCancelled = processes[process].node?.pointee.cancelTransfer(id, now: time, into: &effects) ?? false
@@ -32,7 +32,7 @@ extension Simulation {
   }
 
   /// Bytes of large messages that the node of a process holds; 0 after a crash.
-  public func transferBytes(of process: Int) -> Int { processes[process].node?.pointee.transferBytes ?? 0 }
+  package func transferBytes(of process: Int) -> Int { processes[process].node?.pointee.transferBytes ?? 0 }
 
   func reportTransfers(_ process: Int) {
     guard !effects.transfers.isEmpty else { return }

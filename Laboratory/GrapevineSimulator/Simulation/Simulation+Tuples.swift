@@ -3,13 +3,13 @@
 import GrapevineCore
 
 /// A change of a tuple at a node. The bytes are valid until the observer returns.
-public struct TupleObservation {
+package struct TupleObservation {
   /// The change, and whether it is for watchers or for the store.
-  public let record: ChangeBuffer.Record
+  package let record: ChangeBuffer.Record
   /// The key.
-  public let key: UnsafeRawBufferPointer
+  package let key: UnsafeRawBufferPointer
   /// The new value; empty when there is none.
-  public let value: UnsafeRawBufferPointer
+  package let value: UnsafeRawBufferPointer
 }
 
 /// How wrong the time of day of a process is.
@@ -32,7 +32,7 @@ extension Simulation {
   ///   - process: The number of the process.
   ///   - ahead: How far it is ahead from now on; behind when negative. It may go backwards.
   ///   - partsPerMillion: The gain from then on, or the loss when negative; brought between -500,000 and 1,000,000.
-  public func setTimeOfDay(of process: Int, ahead: Duration, partsPerMillion: Int = 0) {
+  package func setTimeOfDay(of process: Int, ahead: Duration, partsPerMillion: Int = 0) {
     let (seconds, attoseconds) = ahead.components
     var time = SkewedTimeOfDay()
     time.ahead = min(max(seconds, -(1 << 40)), 1 << 40) * 1_000 + attoseconds / 1_000_000_000_000_000
@@ -46,7 +46,7 @@ extension Simulation {
 
   /// Writes a tuple at a process; `Node.publish` explains it. Nothing when it has no node or is paused.
   @discardableResult
-  public func publish(
+  package func publish(
     _ value: [UInt8], at key: [UInt8], from process: Int, lifetime: TupleLifetime = .permanent,
     if condition: TupleCondition? = nil
   ) throws(TupleError) -> TupleVersion? {
@@ -66,7 +66,7 @@ extension Simulation {
 
   /// Removes a tuple at a process; `Node.removeTuple` explains it. Nothing when it has no node or is paused.
   @discardableResult
-  public func removeTuple(
+  package func removeTuple(
     at key: [UInt8], from process: Int, if condition: TupleCondition? = nil
   ) throws(TupleError) -> TupleVersion? {
     guard let node = processes[process].node, !isPaused(process) else { return nil }
@@ -84,7 +84,7 @@ extension Simulation {
 // Questions.
 extension Simulation {
   /// The time of day as a process believes it to be, in milliseconds since 1970.
-  public func timeOfDay(of process: Int) -> UInt64 {
+  package func timeOfDay(of process: Int) -> UInt64 {
     guard hasSpecial, let special = processes[process].special else { return rightTime }
     return UInt64(max(0, Int64(clamping: rightTime) &+ special.timeOfDay.error(at: now)))
   }
@@ -98,26 +98,26 @@ extension Simulation {
   var rightTime: UInt64 { (epoch ?? 0) &+ now.nanoseconds / 1_000_000 }
 
   /// The tuples at the node of a process, in order of their keys; none after a crash.
-  public func tuples(at process: Int) -> [Tuple] { processes[process].node?.pointee.tuples() ?? [] }
+  package func tuples(at process: Int) -> [Tuple] { processes[process].node?.pointee.tuples() ?? [] }
 
   /// The tuple of a key at the node of a process.
-  public func tuple(_ key: [UInt8], at process: Int) -> Tuple? {
+  package func tuple(_ key: [UInt8], at process: Int) -> Tuple? {
     key.withUnsafeBytes { processes[process].node?.pointee.tuple(at: $0) }
   }
 
   /// The number of tuples at the node of a process that have a value; 0 after a crash.
-  public func tupleCount(at process: Int) -> Int { processes[process].node?.pointee.tupleCount ?? 0 }
+  package func tupleCount(at process: Int) -> Int { processes[process].node?.pointee.tupleCount ?? 0 }
 
   /// The fingerprint of the map at the node of a process; nil after a crash.
-  public func tupleFingerprint(at process: Int) -> UInt64? {
+  package func tupleFingerprint(at process: Int) -> UInt64? {
     processes[process].node?.pointee.tupleFingerprint
   }
 
   /// The number of removals that the node of a process remembers; 0 after a crash.
-  public func tombstoneCount(at process: Int) -> Int { processes[process].node?.pointee.tombstoneCount ?? 0 }
+  package func tombstoneCount(at process: Int) -> Int { processes[process].node?.pointee.tombstoneCount ?? 0 }
 
   /// The time that a store keeps beside the tuples of a process's node.
-  public func tuplesSharedAt(at process: Int) -> TupleClock {
+  package func tuplesSharedAt(at process: Int) -> TupleClock {
     processes[process].node?.pointee.tuplesSharedAt ?? TupleClock(bits: 0)
   }
 

@@ -20,9 +20,9 @@ import GrapevinePlatform
 /// ```
 ///
 /// `observer` gets each delivery and event. `model` may change during a run. `trace` is a hash of all events.
-public final class Simulation {
+package final class Simulation {
   /// Observations of the simulation, for its observer.
-  public enum Observation: Sendable {
+  package enum Observation: Sendable {
     /// A node delivered a message; its payload is in the buffer at the index given to the observer.
     case delivery(node: Int, origin: MemberID, sequence: UInt64, level: DeliveryLevel, hops: UInt8)
     /// A node reported an event.
@@ -92,31 +92,31 @@ public final class Simulation {
   }
 
   /// The network; may be changed at any time.
-  public var model: NetworkModel {
+  package var model: NetworkModel {
     didSet { delays = PlainDelays(model) }
   }
   /// The present.
-  @exclusivity(unchecked) public internal(set) var now = Instant()
+  @exclusivity(unchecked) package internal(set) var now = Instant()
   /// Events handled so far.
-  @exclusivity(unchecked) public internal(set) var eventCount: UInt64 = 0
+  @exclusivity(unchecked) package internal(set) var eventCount: UInt64 = 0
   /// Counts of the datagrams so far.
-  @exclusivity(unchecked) public internal(set) var traffic = NetworkCounters()
+  @exclusivity(unchecked) package internal(set) var traffic = NetworkCounters()
   /// A hash over everything that happened: equal for equal runs.
-  @exclusivity(unchecked) public internal(set) var trace: UInt64 = 0xcbf2_9ce4_8422_2325
+  @exclusivity(unchecked) package internal(set) var trace: UInt64 = 0xcbf2_9ce4_8422_2325
   /// Called for every delivery and event, with the payload of a delivery.
-  @exclusivity(unchecked) public var observer: ((Observation, UnsafeRawBufferPointer) -> Void)?
+  @exclusivity(unchecked) package var observer: ((Observation, UnsafeRawBufferPointer) -> Void)?
   /// Called for every change of a tuple at a node: for those that watch, and for those that store.
-  public var changeObserver: ((Int, TupleObservation) -> Void)? {
+  package var changeObserver: ((Int, TupleObservation) -> Void)? {
     didSet { effects.wantChanges(changeObserver != nil) }
   }
   /// Whether the stores know only records, as those of applications do. `changeObserver` then gets the removed keys too.
   var hasOwnStores: Bool = false
   /// Called for direct messages that a node gets, and for outcomes of its own. To react, schedule an event with `at`.
-  @exclusivity(unchecked) public var directObserver: ((Int, DirectObservation) -> Void)?
+  @exclusivity(unchecked) package var directObserver: ((Int, DirectObservation) -> Void)?
   /// Called for everything that becomes of a large message at a node.
-  @exclusivity(unchecked) public var transferObserver: ((Int, TransferUpdate) -> Void)?
+  @exclusivity(unchecked) package var transferObserver: ((Int, TransferUpdate) -> Void)?
   /// Called for everything that a node tells people.
-  @exclusivity(unchecked) public var noticeObserver: ((Int, Notice) -> Void)?
+  @exclusivity(unchecked) package var noticeObserver: ((Int, Notice) -> Void)?
   /// Called for every datagram that passes from one site to another, with its bytes.
   @exclusivity(unchecked) package var crossingObserver: ((UnsafeRawBufferPointer) -> Void)?
   /// Called for every delivery, with its process, its record, its topic and its payload.
@@ -127,7 +127,7 @@ public final class Simulation {
   /// Changes the configuration of a process's node before each of its starts.
   package var adjustment: ((Int, inout Configuration) -> Void)?
   /// The time of day at the beginning, in milliseconds since 1970; nil while nodes are not told.
-  @exclusivity(unchecked) public var epoch: UInt64?
+  @exclusivity(unchecked) package var epoch: UInt64?
   /// Whether each step ends with a check of the invariants; a broken one stops the program. On where the environment has
   /// `GRAPEVINE_INVARIANTS`.
   @exclusivity(unchecked) package var checksInvariants = getenv("GRAPEVINE_INVARIANTS") != nil
@@ -160,7 +160,7 @@ public final class Simulation {
   /// Creates an empty cluster.
   ///
   /// - Throws: `ConfigurationError` when the nodes' configuration is invalid.
-  public init(seed: UInt64, configuration: Configuration = .init(), model: NetworkModel = .init())
+  package init(seed: UInt64, configuration: Configuration = .init(), model: NetworkModel = .init())
     throws(ConfigurationError)
   {
     try configuration.validate()
@@ -187,23 +187,23 @@ public final class Simulation {
 // Commands.
 extension Simulation {
   /// The address of a process.
-  public static func endpoint(of process: Int) -> Endpoint {
+  package static func endpoint(of process: Int) -> Endpoint {
     Endpoint(ipv4: 0x0a00_0000 | UInt32(truncatingIfNeeded: process + 1), port: 7946)
   }
 
   /// The number of processes, running or not.
-  public var processCount: Int { processes.count }
+  package var processCount: Int { processes.count }
 
   /// Adds a process and starts a node in it, which joins through the processes in `contacts`.
   @discardableResult
-  public func start(contacts: [Int]) -> Int {
+  package func start(contacts: [Int]) -> Int {
     let process = addProcess()
     restart(process, contacts: contacts)
     return process
   }
 
   /// Adds a process without a node; `restart` starts one in it.
-  public func addProcess() -> Int {
+  package func addProcess() -> Int {
     processes.append(Process())
     if let site = siteOfProcess?(processes.count - 1) { place(processes.count - 1, at: site) }
     return processes.count - 1
@@ -225,7 +225,7 @@ extension Simulation {
   ///   - recalled: The store's tuples of an earlier run.
   /// - Returns: The tuples that it refused.
   @discardableResult
-  public func restart(_ process: Int, contacts: [Int], recalled: TupleStoreImage? = nil) -> [StoredTuple] {
+  package func restart(_ process: Int, contacts: [Int], recalled: TupleStoreImage? = nil) -> [StoredTuple] {
     guard placeNode(in: process) else { return [] }
     let refused = recalled.map { recall($0, into: process) } ?? []
     processes[process].node?.pointee.join(
@@ -255,21 +255,21 @@ extension Simulation {
   }
 
   /// Has a node that left, or found nobody, join again.
-  public func rejoin(_ process: Int, contacts: [Int]) {
+  package func rejoin(_ process: Int, contacts: [Int]) {
     processes[process].node?.pointee.join(
       contacts.map(Self.endpoint), now: clock(of: process), into: &effects)
     settle(process)
   }
 
   /// Ends a process without a word.
-  public func crash(_ process: Int) {
+  package func crash(_ process: Int) {
     processes[process].end()
     processes[process].armed = .never
     endStandstill(of: process)
   }
 
   /// Has a node leave gracefully, unless it is paused.
-  public func leave(_ process: Int) {
+  package func leave(_ process: Int) {
     guard !isPaused(process) else { return }
     processes[process].node?.pointee.leave(now: clock(of: process), into: &effects)
     settle(process)
@@ -280,22 +280,22 @@ extension Simulation {
   /// - Parameters:
   ///   - isOneWay: Datagrams pass to groups with greater numbers too, but not back.
   ///   - group: The group of a process.
-  public func partition(isOneWay: Bool = false, _ group: (Int) -> Int) {
+  package func partition(isOneWay: Bool = false, _ group: (Int) -> Int) {
     isPartitionOneWay = isOneWay
     for process in processes.indices { processes[process].group = group(process) }
   }
 
   /// Ends every partition.
-  public func heal() { partition { _ in 0 } }
+  package func heal() { partition { _ in 0 } }
 
   /// Runs `action` at a time from now on.
-  public func at(_ time: Instant, _ action: @escaping (Simulation) -> Void) {
+  package func at(_ time: Instant, _ action: @escaping (Simulation) -> Void) {
     actions.append(action)
     queue.schedule(.action, actions.count - 1, at: max(time, now))
   }
 
   /// Gives a datagram to a process as if it came from `source`.
-  public func inject(_ bytes: [UInt8], into process: Int, from source: Int) {
+  package func inject(_ bytes: [UInt8], into process: Int, from source: Int) {
     let copy = UnsafeMutableRawPointer.allocate(byteCount: max(1, bytes.count), alignment: 8)
     bytes.withUnsafeBytes {
       copy.copyMemory(from: $0.baseAddress ?? UnsafeRawPointer(copy), byteCount: $0.count)
@@ -307,21 +307,21 @@ extension Simulation {
 // Questions.
 extension Simulation {
   /// Where the node of a process is in its life; nil after a crash.
-  public func lifecycle(of process: Int) -> Lifecycle? { processes[process].node?.pointee.lifecycle }
+  package func lifecycle(of process: Int) -> Lifecycle? { processes[process].node?.pointee.lifecycle }
 
   /// The identity of the node of a process; nil after a crash.
-  public func identity(of process: Int) -> MemberID? { processes[process].node?.pointee.identity }
+  package func identity(of process: Int) -> MemberID? { processes[process].node?.pointee.identity }
 
   /// The counters of the node of a process; zero after a crash.
-  public func counters(of process: Int) -> Counters {
+  package func counters(of process: Int) -> Counters {
     processes[process].node?.pointee.counters ?? Counters()
   }
 
   /// The number of neighbours of the node of a process.
-  public func neighbourCount(of process: Int) -> Int { processes[process].node?.pointee.neighbourCount ?? 0 }
+  package func neighbourCount(of process: Int) -> Int { processes[process].node?.pointee.neighbourCount ?? 0 }
 
   /// The number of members that the node of a process knows besides its neighbours.
-  public func knownCount(of process: Int) -> Int { processes[process].node?.pointee.knownCount ?? 0 }
+  package func knownCount(of process: Int) -> Int { processes[process].node?.pointee.knownCount ?? 0 }
 
   /// Whether the node of a process has all of a reliable message, or has skipped it.
   func holds(_ message: MessageID, at process: Int) -> Bool {
@@ -329,7 +329,7 @@ extension Simulation {
   }
 
   /// Whether links connect all running nodes with each other by some path.
-  public func isConnected() -> Bool {
+  package func isConnected() -> Bool {
     let running = processes.indices.filter { processes[$0].node != nil }
     guard let first = running.first else { return true }
     var seen = Set([first])
@@ -343,7 +343,7 @@ extension Simulation {
   }
 
   /// The processes of a node's neighbours, those that run.
-  public func neighbours(of process: Int) -> [Int] {
+  package func neighbours(of process: Int) -> [Int] {
     guard let list = processes[process].node?.pointee.neighbours else { return [] }
     return list.compactMap { neighbour in
       guard let ipv4 = neighbour.endpoint.ipv4 else { return nil }

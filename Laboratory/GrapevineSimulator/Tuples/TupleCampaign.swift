@@ -7,67 +7,67 @@
 import GrapevineCore
 
 /// A run that tests the map of tuples. The seed determines all of it.
-public struct TupleCampaign: Campaign {
+package struct TupleCampaign: Campaign {
   /// The option of `grapevine simulate` that chooses it.
-  public static let flag = "--tuples"
+  package static let flag = "--tuples"
 
   /// The seed.
-  public var seed: UInt64
+  package var seed: UInt64
   /// Whether the seed also draws access links; see `DrawnNetwork`.
   package var drawsLinks: Bool = true
   /// Whether it is a small and short run, for tests.
-  public var isShort: Bool
+  package var isShort: Bool
   /// Rules that are left out on purpose.
   package var ablations: Ablations = []
 
   /// Creates the run of a seed.
-  public init(seed: UInt64, isShort: Bool = false) {
+  package init(seed: UInt64, isShort: Bool = false) {
     self.seed = seed
     self.isShort = isShort
   }
 }
 
 /// The result of a run.
-public struct TupleCampaignReport: CampaignReport, Equatable {
+package struct TupleCampaignReport: CampaignReport, Equatable {
   /// Broken promises, in words; empty when all were kept.
-  public var failures: [String] = []
+  package var failures: [String] = []
   /// Nodes that took part.
-  public var nodes = 0
+  package var nodes = 0
   /// Writes, those that nodes made to keep tuples up among them.
-  public var writes = 0
+  package var writes = 0
   /// Changes that were reported.
-  public var changes = 0
+  package var changes = 0
   /// Versions given up by nodes that were away for too long, or had a wrong clock.
-  public var yields = 0
+  package var yields = 0
   /// Versions that came back after their removal was forgotten, which nobody had known together with it.
-  public var lateReturns = 0
+  package var lateReturns = 0
   /// Keys for which only equality on all members was checked at the end.
-  public var contested = 0
+  package var contested = 0
   /// Keys.
-  public var keys = 0
+  package var keys = 0
   /// Comparisons, those that were given up, and maps that were sent whole.
-  public var comparisons: UInt64 = 0
+  package var comparisons: UInt64 = 0
   /// Comparisons that had more differences than symbols.
-  public var comparisonsFailed: UInt64 = 0
+  package var comparisonsFailed: UInt64 = 0
   /// Maps that were sent whole.
-  public var streams: UInt64 = 0
+  package var streams: UInt64 = 0
   /// The most comparisons that one node began in the last minute, when nothing happened any more.
-  public var lastComparisons: UInt64 = 0
+  package var lastComparisons: UInt64 = 0
   /// Seconds from the end of all faults until all maps were the same; nil when they never were.
-  public var secondsToConverge: Double?
+  package var secondsToConverge: Double?
   /// Somebody was away for longer than removals are remembered.
-  public var hasLongAbsence = false
+  package var hasLongAbsence = false
   /// Somebody's clock was wrong by more than is allowed.
-  public var hasWildClock = false
+  package var hasWildClock = false
   /// The exceptions that the oracle has used.
   package var exceptions: ExceptionCounts = ExceptionCounts()
   /// Events handled.
-  public var events: UInt64 = 0
+  package var events: UInt64 = 0
   /// The hash of the run.
-  public var trace: UInt64 = 0
+  package var trace: UInt64 = 0
 
   /// Creates a report of nothing.
-  public init() {}
+  package init() {}
 }
 
 /// The parameters of a run, drawn from a seed.
@@ -129,7 +129,7 @@ extension TupleCampaign {
   /// Runs it.
   ///
   /// - Parameter log: Told everything that happens, when it is wanted.
-  public func run(log: ((String) -> Void)?) throws(ConfigurationError) -> TupleCampaignReport {
+  package func run(log: ((String) -> Void)?) throws(ConfigurationError) -> TupleCampaignReport {
     var generator = Generator(seed: seed ^ 0x7475_706c_6573)
     let schedule = TupleSchedule(self, &generator)
     var model = NetworkModel.hostile(loss: schedule.loss)

@@ -3,15 +3,15 @@
 import GrapevineCore
 
 /// The content of a store.
-public struct TupleStoreImage: Sendable, Equatable {
+package struct TupleStoreImage: Sendable, Equatable {
   /// Tuples, and memories of removals, by their keys.
-  public var tuples: [[UInt8]: StoredTuple] = [:]
+  package var tuples: [[UInt8]: StoredTuple] = [:]
   /// The knowledge of removals at the last commit.
-  public var history = TupleHistory()
+  package var history = TupleHistory()
   /// The pages of removed keys, by their numbers.
   var removedKeys: [Int: RemovedKeysPage] = [:]
   /// Up to when the tuples are known to others.
-  public var sharedAt: TupleClock {
+  package var sharedAt: TupleClock {
     get { history.sharedAt }
     set { history.sharedAt = newValue }
   }
@@ -22,7 +22,7 @@ public struct TupleStoreImage: Sendable, Equatable {
   }
 
   /// Creates an empty image.
-  public init() {}
+  package init() {}
 }
 
 /// The store of one process: changes wait until they are committed.

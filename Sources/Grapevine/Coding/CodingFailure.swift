@@ -11,6 +11,7 @@
 /// A value that could not be encoded, or bytes that could not be decoded: the cause and the place.
 public struct CodingFailure: Error, Hashable, Sendable {
   /// The cause of a failure.
+  @nonexhaustive
   public enum Reason: Hashable, Sendable {
     /// An item needs more bytes than the document has left.
     case truncated(needed: UInt64, available: Int)

@@ -8,7 +8,6 @@
 /// ### Encoding
 ///
 /// - ``EncodedMessage``
-/// - ``MessageEnvelope``
 /// - ``BinaryCoding``
 /// - ``CodingFailure``
 public protocol MessageContent: Sendable {
@@ -22,7 +21,7 @@ public protocol MessageContent: Sendable {
 public struct EncodedMessage: Sendable, Equatable {
   /// The bytes to send.
   public var bytes: [UInt8]
-  /// Whether they begin with the tag of a type, see `MessageEnvelope`.
+  /// Whether they begin with the tag of a type.
   public var isTagged: Bool
 
   /// Creates an encoded message from bytes, which may start with a tag.

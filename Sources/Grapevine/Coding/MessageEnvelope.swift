@@ -51,14 +51,14 @@ enum DefaultTags {
 }
 
 /// The bytes of a typed message: a tag and a body.
-public enum MessageEnvelope {
+package enum MessageEnvelope {
   /// Bytes that a tag may have.
-  public static let tagBytes = 1...255
+  package static let tagBytes = 1...255
 
   /// Encodes a message: its type's tag, then the value as CBOR.
   ///
   /// - Throws: `CodingFailure` when the tag's length is not allowed or the value cannot be encoded.
-  public static func encode<Message: GossipMessage>(_ message: Message) throws(CodingFailure) -> [UInt8] {
+  package static func encode<Message: GossipMessage>(_ message: Message) throws(CodingFailure) -> [UInt8] {
     let label: TypeLabel = TypeLabel.of(Message.self)
     guard let header = label.header else { throw CodingFailure(.tagLength(found: label.tag.count)) }
     var bytes: [UInt8] = []
@@ -73,7 +73,7 @@ public enum MessageEnvelope {
   /// - Returns: nil when `bytes` are a message of another type, or no typed message.
   /// - Throws: `CodingFailure` when the tag is this type's and the body does not fit it. Offsets count from
   ///   the start of the body.
-  public static func decode<Message: GossipMessage>(
+  package static func decode<Message: GossipMessage>(
     _ type: Message.Type, from bytes: [UInt8]
   ) throws(CodingFailure) -> Message? {
     let label: TypeLabel = TypeLabel.of(type)
@@ -84,7 +84,7 @@ public enum MessageEnvelope {
   /// Splits a message into its tag and its body, without decoding the body.
   ///
   /// - Returns: nil when `bytes` are no typed message: no tag, a tag cut short, or one that is not UTF-8.
-  public static func split(_ bytes: [UInt8]) -> (tag: String, body: ArraySlice<UInt8>)? {
+  package static func split(_ bytes: [UInt8]) -> (tag: String, body: ArraySlice<UInt8>)? {
     guard let start = bodyStart(of: bytes),
       let tag = String(validating: bytes[1..<start], as: UTF8.self)
     else { return nil }
@@ -92,7 +92,7 @@ public enum MessageEnvelope {
   }
 
   /// The body of a message that carries exactly `tag`; nil when `bytes` are anything else.
-  public static func body(of bytes: [UInt8], tagged tag: String) -> ArraySlice<UInt8>? {
+  package static func body(of bytes: [UInt8], tagged tag: String) -> ArraySlice<UInt8>? {
     guard let start = bodyStart(of: bytes), bytes[1..<start].elementsEqual(tag.utf8) else { return nil }
     return bytes[start...]
   }

@@ -19,7 +19,7 @@ public struct RoundTripEstimate: Sendable, Equatable {
 extension Members {
   /// Estimates the round-trip time from this node to a member, without sending anything.
   ///
-  /// Returns nil if either member has no network coordinates, because it is new, runs an older version, or
+  /// Returns nil if either member has no network coordinates, because it is new, or
   /// has disabled them.
   public func roundTrip(to member: StableID) async -> RoundTripEstimate? { await node.estimate(to: member) }
 

@@ -167,7 +167,7 @@ private final class EventQueue: Sendable {
 
 /// One gap for each origin, which spans all that were added and has the latest cause.
 private struct MergedGaps {
-  private var gaps: [MemberID: (first: UInt64, last: UInt64, missing: UInt64, cause: GapCause)] = [:]
+  private var gaps: [MemberID: (first: UInt64, last: UInt64, missing: UInt64, cause: Event.GapCause)] = [:]
   private var origins = FrontQueue<MemberID>()
 
   /// The most origins. Chosen here: twice the default `streamCapacity`, in 3 MiB.

@@ -3,6 +3,7 @@
 import GrapevineCore
 
 /// An error that prevents a node from joining a cluster.
+@nonexhaustive
 public enum JoinError: Error, Equatable, Sendable, CustomStringConvertible {
   /// None of these seeds accepted the node before the timeout. If seeds refused the node, `causes` lists
   /// their reasons.

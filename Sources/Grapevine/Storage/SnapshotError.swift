@@ -4,6 +4,7 @@ import GrapevinePlatform
 import GrapevineTransport
 
 /// Why a node cannot keep its members in the directory it was given.
+@nonexhaustive
 public enum SnapshotError: Error, Equatable, Sendable, CustomStringConvertible {
   /// The directory does not exist and cannot be created; its parent must exist.
   case notCreated(directory: String, error: Int32)

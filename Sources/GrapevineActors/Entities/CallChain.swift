@@ -87,7 +87,7 @@ extension CallChain {
     }
   }
 
-  /// Appends the chain to a call, after its values. Earlier releases ignore it.
+  /// Appends the chain to a call, after its values.
   func write(to message: inout MessageWriter) {
     guard !isEmpty else { return }
     message.write(MessageWriter.chainMark)

@@ -78,7 +78,7 @@ struct MessageWriter {
     text.withUTF8 { bytes.append(contentsOf: $0) }
   }
 
-  /// Appends the context of a call, after its values. Earlier releases ignore it.
+  /// Appends the context of a call, after its values.
   mutating func write(context: [String: String]) throws(RemoteCallError) {
     guard !context.isEmpty else { return }
     guard context.reduce(0, { $0 + $1.key.utf8.count + $1.value.utf8.count }) <= Self.contextLimit else {

@@ -203,7 +203,7 @@ enum Report {
       "\(event.text { name($0) ?? sender.map(Terminal.printable) }); \(remedy(for: cause, sender: sender))"
   }
 
-  private static func remedy(for cause: GapCause, sender: String?) -> String {
+  private static func remedy(for cause: Event.GapCause, sender: String?) -> String {
     switch cause {
     case .unread: "speed up the reader of standard output, or raise --keep and --memory"
     case .evicted: "to cover outages of up to five minutes, raise --keep on the other members"

@@ -6,6 +6,7 @@
 // the log until every neighbour has it, so that a slow or lossy link slows its senders and loses nothing.
 
 /// Why a message cannot be broadcast now.
+@nonexhaustive
 public enum BroadcastError: Error, Equatable, Sendable {
   /// The outbox is full: neighbours have not received the earlier messages. Try again later.
   case wouldBlock

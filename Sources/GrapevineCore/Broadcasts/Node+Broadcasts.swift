@@ -90,7 +90,7 @@ extension Node {
       guard case .gap(let origin, let first, let last, let missing, _) = effects.events[index] else {
         continue
       }
-      let cause: GapCause =
+      let cause: Event.GapCause =
         slowness.relay.hasOverflowed ? .unread : wasEvicted(from: origin) ? .evicted : .unavailable
       effects.events[index] = .gap(origin: origin, first: first, last: last, missing: missing, cause: cause)
     }

@@ -31,7 +31,7 @@ extension Node {
   ///   - isTagged: Marks payloads that begin with a tag, for the receiver.
   /// - Returns: The message's number; `Effects.outcomes` reports its outcome with it.
   /// - Throws: `DirectError`; nothing changed.
-  public mutating func send(
+  package mutating func send(
     _ payload: UnsafeRawBufferPointer, to id: StableID, isTagged: Bool = false, now: Instant
   ) throws(DirectError) -> UInt64 {
     try checkDirect()
@@ -52,7 +52,7 @@ extension Node {
   ///   - lifetime: The timeout for answers, from a millisecond to a day.
   /// - Throws: `DirectError`; nothing changed. With `unknownMember` one of the members named is not known, or gone. With
   ///   `tooLarge` there are more of them than `DirectRules.outgoing`, or the payload is too long.
-  public mutating func ask(
+  package mutating func ask(
     _ payload: UnsafeRawBufferPointer, _ audience: Audience, isTagged: Bool = false, lifetime: Duration,
     now: Instant
   ) throws(DirectError) -> AskedQuestion {
@@ -84,7 +84,7 @@ extension Node {
   }
 
   /// Stops accepting answers to a question of this node.
-  public mutating func endAsk(_ call: UInt64) {
+  package mutating func endAsk(_ call: UInt64) {
     direct.calls.endAsk(call)
     direct.endUpload(ofQuestion: call)
   }
@@ -108,7 +108,7 @@ extension Node {
   /// - Returns: The answer's number; `Effects.outcomes` reports with it whether the answer arrived.
   /// - Throws: `DirectError`; nothing changed. With `notOpen` the question is already answered, or has timed
   ///   out.
-  public mutating func answer(
+  package mutating func answer(
     _ question: UInt64, with payload: UnsafeRawBufferPointer, isTagged: Bool = false, now: Instant
   ) throws(DirectError) -> UInt64 {
     try answer(question, with: payload, isTagged: isTagged, truncation: AnswerTruncation(), now: now)
@@ -156,7 +156,7 @@ extension Node {
   ///   - lifetime: How long to count, from a millisecond to a day.
   /// - Returns: The number that these outcomes carry.
   /// - Throws: `DirectError`; nothing changed. With `notOpen` there is no such message.
-  public mutating func requestReceipts(for sequence: UInt64, lifetime: Duration, now: Instant)
+  package mutating func requestReceipts(for sequence: UInt64, lifetime: Duration, now: Instant)
     throws(DirectError) -> UInt64
   {
     try checkDirect()
@@ -183,7 +183,7 @@ extension Node {
   }
 
   /// Stops counting receipts for a message.
-  public mutating func endReceipts(_ call: UInt64) {
+  package mutating func endReceipts(_ call: UInt64) {
     direct.receipts.close(call, origin: identity.value)
   }
 }

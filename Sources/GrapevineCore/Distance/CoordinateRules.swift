@@ -16,7 +16,7 @@ public struct CoordinateRules: Sendable, Equatable {
   /// does not apply to members whose region is `auto`.
   ///
   /// Default: 40, so that an idle member sends less than 100 bytes a second in a cluster of any size.
-  public var bytesPerSecond = 40
+  package var bytesPerSecond = 40
 
   /// Rules with practically no bandwidth limit, so that estimates converge within minutes in a cluster of any
   /// size.

@@ -3,12 +3,12 @@
 extension Node {
   /// Returns the estimated round trip to a member, and its relative error; nil while this node or the member
   /// has no coordinate. Nothing is sent.
-  public func roundTrip(to member: StableID) -> (estimate: Nanoseconds, error: Double)? {
+  package func roundTrip(to member: StableID) -> (estimate: Nanoseconds, error: Double)? {
     roundTrip(from: StableID(membership.own.id), to: member)
   }
 
   /// Returns the estimated round trip between two members; nil while one of them has no coordinate.
-  public func roundTrip(from one: StableID, to other: StableID) -> (estimate: Nanoseconds, error: Double)? {
+  package func roundTrip(from one: StableID, to other: StableID) -> (estimate: Nanoseconds, error: Double)? {
     guard let one = coordinateSubject(one.value), let other = coordinateSubject(other.value) else {
       return nil
     }
@@ -16,7 +16,7 @@ extension Node {
   }
 
   /// Returns the estimated round trip to the member with a run.
-  public func roundTrip(to run: MemberID) -> (estimate: Nanoseconds, error: Double)? {
+  package func roundTrip(to run: MemberID) -> (estimate: Nanoseconds, error: Double)? {
     guard coordinates.isOn, let place = membership.table.place(ofRun: run.value) else { return nil }
     return coordinates.roundTrip(
       from: coordinateSubject(at: MemberTable.own), to: coordinateSubject(at: place))

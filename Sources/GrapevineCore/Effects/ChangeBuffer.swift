@@ -1,27 +1,27 @@
 // Buffers changes of tuples for watchers and stores.
 
 /// A caller-owned buffer of changes: records, and the bytes of their keys and values.
-public struct ChangeBuffer: ~Copyable {
+package struct ChangeBuffer: ~Copyable {
   /// One change.
-  public struct Record: BitwiseCopyable, Sendable {
+  package struct Record: BitwiseCopyable, Sendable {
     /// The kind of change.
-    public var kind: TupleChangeKind
+    package var kind: TupleChangeKind
     /// Whether the entry is a tombstone, without a value.
-    public var isTombstone: Bool
+    package var isTombstone: Bool
     /// Whether it is bound to its writer's membership.
-    public var isEphemeral: Bool
+    package var isEphemeral: Bool
     /// Whether watchers of the key are notified, because the tuple that they see has changed.
-    public var isTold: Bool
+    package var isTold: Bool
     /// Whether the store is updated. The record replaces an older one of the key. When `kind` is `forgotten`,
     /// the store removes the key, unless it has received a later change of it.
-    public var isStored: Bool
+    package var isStored: Bool
     /// The version of the tuple, or of its removal.
-    public var version: TupleVersion
+    package var version: TupleVersion
     /// When the tuple expires, in milliseconds since 1970 (UTC); 0 when it does not.
-    public var expiresAt: UInt64
+    package var expiresAt: UInt64
     /// Milliseconds by which `version` and `expiresAt` are ahead of the neighbours' clocks, because this
     /// node's clock is fast. 0 for times that others accept unchanged.
-    public var lead: UInt64 = 0
+    package var lead: UInt64 = 0
     /// A hash of the value that watchers saw before; 0 when they saw none, or `valueKey` is nil.
     package var replaced: UInt64 = 0
     /// Whether it is a tuple to set aside, with its value: the next change drops it for a removal of long ago.
@@ -40,9 +40,9 @@ public struct ChangeBuffer: ~Copyable {
   private var bytesUsed = 0
 
   /// The number of changes in the buffer.
-  public private(set) var count = 0
+  package private(set) var count = 0
   /// Whether changes have a consumer. Without one, none are written.
-  public internal(set) var isWanted = true
+  package internal(set) var isWanted = true
   /// The key for hashes of replaced values, for callers that must recognise these values; nil when no hashes are
   /// needed.
   package var valueKey: SecretKey?
@@ -52,7 +52,7 @@ public struct ChangeBuffer: ~Copyable {
   /// - Parameters:
   ///   - changes: The maximum number of changes.
   ///   - bytes: The maximum bytes of keys and values; no less than the longest key and value together.
-  public init(changes: Int = 8_192, bytes: Int = 1 << 20) {
+  package init(changes: Int = 8_192, bytes: Int = 1 << 20) {
     records = FixedTable(count: changes)
     storage = FixedTable(count: bytes)
   }
@@ -72,32 +72,32 @@ public struct ChangeBuffer: ~Copyable {
   }
 
   /// How full the buffer is: the greater share of its two limits, from 0 to 1.
-  public var fill: Double {
+  package var fill: Double {
     max(Double(count) / Double(records.count), Double(bytesUsed) / Double(storage.count))
   }
 
   /// Returns the change at `index`, which must be below `count`.
-  public func record(_ index: Int) -> Record {
+  package func record(_ index: Int) -> Record {
     precondition(index < count, "change index out of range")
     return records[index]
   }
 
   /// Returns the key of the change at `index`; valid until the buffer changes.
-  public func key(_ index: Int) -> UnsafeRawBufferPointer {
+  package func key(_ index: Int) -> UnsafeRawBufferPointer {
     let record = record(index)
     return UnsafeRawBufferPointer(start: storage.pointer(at: record.offset), count: record.keyLength)
   }
 
   /// Returns the new value of the change at `index`, empty when there is none; valid until the buffer
   /// changes.
-  public func value(_ index: Int) -> UnsafeRawBufferPointer {
+  package func value(_ index: Int) -> UnsafeRawBufferPointer {
     let record = record(index)
     return UnsafeRawBufferPointer(
       start: storage.pointer(at: record.offset + record.keyLength), count: record.valueLength)
   }
 
   /// Removes all changes. Call it after handling them.
-  public mutating func removeAll() {
+  package mutating func removeAll() {
     count = 0
     bytesUsed = 0
   }
@@ -122,10 +122,10 @@ public struct ChangeBuffer: ~Copyable {
 
 extension ChangeBuffer.Record {
   /// The version that a store keeps. Others accept it after a restart with a correct clock.
-  public var storedVersion: TupleVersion {
+  package var storedVersion: TupleVersion {
     TupleVersion(clock: TupleClock(bits: version.clock.bits - lead << 16), writer: version.writer)
   }
 
   /// When the tuple expires for a store, in milliseconds since 1970 (UTC); nil when it does not.
-  public var storedExpiresAt: UInt64? { expiresAt == 0 ? nil : expiresAt - min(lead, expiresAt - 1) }
+  package var storedExpiresAt: UInt64? { expiresAt == 0 ? nil : expiresAt - min(lead, expiresAt - 1) }
 }

@@ -48,7 +48,7 @@ public struct DeliveryBuffer: ~Copyable {
   private let records: FixedTable<Record>
   private var bytesUsed = 0
   /// The payloads of large messages, which are held and not copied.
-  public private(set) var larges: [LargeContent] = []
+  package private(set) var larges: [LargeContent] = []
   private(set) var largeBytes = 0
   /// Bytes of large messages held at most, if more than one. Chosen here: one of the longest by default.
   private static var largeLimit: Int { 64 << 20 }

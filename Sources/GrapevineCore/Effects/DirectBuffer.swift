@@ -138,6 +138,7 @@ public enum DirectOutcome: Equatable, Sendable {
 }
 
 /// Why a direct message failed.
+@nonexhaustive
 public enum DirectFailure: UInt8, Error, Sendable {
   /// The member did not acknowledge it within `DirectRules.patience`, but may have received it.
   case timedOut
@@ -146,6 +147,7 @@ public enum DirectFailure: UInt8, Error, Sendable {
 }
 
 /// Why a direct message, question or answer cannot be sent.
+@nonexhaustive
 public enum DirectError: Error, Equatable, Sendable {
   /// Too many messages are unacknowledged. Try again later.
   case wouldBlock

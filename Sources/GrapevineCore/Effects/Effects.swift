@@ -3,37 +3,37 @@
 /// The caller-owned sink of a node: datagrams to send, messages to deliver, events to report.
 ///
 /// The node appends; the driver handles the content and removes it. Nothing is allocated per datagram.
-public struct Effects: ~Copyable {
+package struct Effects: ~Copyable {
   private let inPlace = InPlace()
   /// Datagrams to send, in order.
-  public internal(set) var datagrams: DatagramBuffer
+  package internal(set) var datagrams: DatagramBuffer
   /// Messages to deliver, in order.
-  public internal(set) var deliveries: DeliveryBuffer
+  package internal(set) var deliveries: DeliveryBuffer
   /// Changes of tuples to apply, in order.
-  public internal(set) var changes: ChangeBuffer
+  package internal(set) var changes: ChangeBuffer
   /// Direct messages, questions and answers of other members, in order.
-  public internal(set) var direct: DirectBuffer
+  package internal(set) var direct: DirectBuffer
   /// Returns whether the driver can queue a direct message. The node confirms only messages that it can, so unread messages
   /// are neither dropped nor fill `direct`, which requests and other types of messages need too. Nil accepts all.
   package var hasRoomForDirect: ((_ payload: UnsafeRawBufferPointer, _ isTagged: Bool) -> Bool)?
   /// Outcomes of this node's direct messages and questions, in order.
-  public internal(set) var outcomes: [DirectOutcome] = []
+  package internal(set) var outcomes: [DirectOutcome] = []
   /// Updates on large messages, in order.
-  public internal(set) var transfers: [TransferUpdate] = []
+  package internal(set) var transfers: [TransferUpdate] = []
   /// Whether `transfers` also reports on long messages, which are no transfers.
   package var reportsLongMessages = false
   /// The overtaken messages and the lost large ones, with their topics; nil for a driver that does not remove them.
   package var missingContents: [MissingContent]?
   /// Facts with unverified signatures. The driver verifies them and returns them to the node; see
   /// `Node.settleFacts`.
-  public internal(set) var facts: [SignedFact] = []
+  package internal(set) var facts: [SignedFact] = []
   /// Events to report, in order.
-  public internal(set) var events: [Event] = []
+  package internal(set) var events: [Event] = []
   /// Notices for people, in order; see `add(_:)`.
-  public private(set) var notices: [Notice] = []
+  package private(set) var notices: [Notice] = []
 
   /// Creates an empty sink out of the given buffers.
-  public init(
+  package init(
     datagrams: consuming DatagramBuffer, deliveries: consuming DeliveryBuffer,
     changes: consuming ChangeBuffer, direct: consuming DirectBuffer = DirectBuffer()
   ) {
@@ -44,7 +44,7 @@ public struct Effects: ~Copyable {
   }
 
   /// Creates an empty sink with buffers of the default size for `configuration`.
-  public init(for configuration: Configuration) {
+  package init(for configuration: Configuration) {
     self.init(for: configuration, datagrams: DatagramBuffer(datagramLimit: configuration.datagramLimit))
   }
 
@@ -57,10 +57,10 @@ public struct Effects: ~Copyable {
   }
 
   /// Removes the datagrams. Call it after sending them.
-  public mutating func removeDatagrams() { datagrams.removeAll() }
+  package mutating func removeDatagrams() { datagrams.removeAll() }
 
   /// Removes the deliveries. Call it after handling them.
-  public mutating func removeDeliveries() { deliveries.removeAll() }
+  package mutating func removeDeliveries() { deliveries.removeAll() }
 
   /// Removes one delivery, for tests. A reliable message is reported as a gap, as after a real loss.
   package mutating func loseDelivery(at index: Int) {
@@ -71,30 +71,32 @@ public struct Effects: ~Copyable {
   }
 
   /// Removes the changes of tuples. Call it after applying them.
-  public mutating func removeChanges() { changes.removeAll() }
+  package mutating func removeChanges() { changes.removeAll() }
 
   /// Removes the direct messages. Call it after delivering them.
-  public mutating func removeDirect() { direct.removeAll() }
+  package mutating func removeDirect() { direct.removeAll() }
 
   /// Removes the direct messages except those at `indices`, which must ascend.
   package mutating func removeDirect(except indices: [Int]) { direct.removeAll(except: indices) }
 
   /// Removes the outcomes. Call it after reporting them.
-  public mutating func removeOutcomes() { if !outcomes.isEmpty { outcomes.removeAll(keepingCapacity: true) } }
+  package mutating func removeOutcomes() {
+    if !outcomes.isEmpty { outcomes.removeAll(keepingCapacity: true) }
+  }
 
   /// Sets whether changes of tuples have a consumer. Without one, none are written.
-  public mutating func wantChanges(_ isWanted: Bool) { changes.isWanted = isWanted }
+  package mutating func wantChanges(_ isWanted: Bool) { changes.isWanted = isWanted }
 
   /// Removes the updates on large messages. Call it after reporting them.
-  public mutating func removeTransfers() {
+  package mutating func removeTransfers() {
     if !transfers.isEmpty { transfers.removeAll(keepingCapacity: true) }
   }
 
   /// Removes the facts. Call it after verifying them.
-  public mutating func removeFacts() { if !facts.isEmpty { facts.removeAll(keepingCapacity: true) } }
+  package mutating func removeFacts() { if !facts.isEmpty { facts.removeAll(keepingCapacity: true) } }
 
   /// Removes the events. Call it after reporting them. Bursts are rare, so their memory is freed.
-  public mutating func removeEvents() {
+  package mutating func removeEvents() {
     if !events.isEmpty { events.removeAll(keepingCapacity: events.count <= 8) }
   }
 
@@ -108,8 +110,8 @@ public struct Effects: ~Copyable {
   }
 
   /// Removes the notices. Call it after reporting them.
-  public mutating func removeNotices() { if !notices.isEmpty { notices.removeAll(keepingCapacity: true) } }
+  package mutating func removeNotices() { if !notices.isEmpty { notices.removeAll(keepingCapacity: true) } }
 
   /// Swaps the buffer of deliveries with another one, so that a full one can be passed on without copying.
-  public mutating func exchangeDeliveries(_ other: inout DeliveryBuffer) { swap(&deliveries, &other) }
+  package mutating func exchangeDeliveries(_ other: inout DeliveryBuffer) { swap(&deliveries, &other) }
 }

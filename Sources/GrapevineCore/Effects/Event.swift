@@ -1,6 +1,7 @@
 // A node's events for its application, besides messages.
 
 /// Why the link to a neighbour was closed.
+@nonexhaustive
 public enum LinkLoss: UInt8, Sendable {
   /// The neighbour sent nothing before the timeout.
   case timedOut
@@ -12,16 +13,6 @@ public enum LinkLoss: UInt8, Sendable {
   case replaced
 }
 
-/// Why messages were lost.
-public enum GapCause: UInt8, Sendable {
-  /// No reachable member has them, for example because their sender crashed, or a large message could not be received.
-  case unavailable
-  /// The neighbours no longer retain them. To cover longer outages, raise `keptBytes` on the other members.
-  case evicted
-  /// This program read its messages too slowly.
-  case unread
-}
-
 /// A change that your program may need to act on, such as a failed member or lost messages.
 ///
 /// ## Topics
@@ -31,7 +22,7 @@ public enum GapCause: UInt8, Sendable {
 /// - ``Lifecycle``
 /// - ``LinkLoss``
 /// - ``GapCause``
-/// - ``RefusalReason``
+@nonexhaustive
 public enum Event: Equatable, Sendable {
   /// The lifecycle state changed.
   case lifecycle(Lifecycle)
@@ -68,11 +59,24 @@ public enum Event: Equatable, Sendable {
   /// them. After eight senders, one event that names the delivered message itself stands for the remaining
   /// senders.
   case orderGap(origin: MemberID, sequence: UInt64, missing: MemberID, missingSequence: UInt64)
-  /// A member changed; `Node.member` returns its details.
+  /// A member changed; `Members.member(_:)` returns its details.
   case member(MemberChange, StableID, MemberID, Endpoint)
   /// Another living member, at this address, uses this node's name.
   ///
   /// A node that is still joining disconnects. A node that has already joined disconnects if the other
   /// member's `MemberID` is greater than its own.
   case nameConflict(Endpoint)
+}
+
+extension Event {
+  /// Why messages were lost.
+  @nonexhaustive
+  public enum GapCause: UInt8, Sendable {
+    /// No reachable member has them, for example because their sender crashed, or a large message could not be received.
+    case unavailable
+    /// The neighbours no longer retain them. To cover longer outages, raise `keptBytes` on the other members.
+    case evicted
+    /// This program read its messages too slowly.
+    case unread
+  }
 }

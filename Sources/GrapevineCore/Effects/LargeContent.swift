@@ -3,10 +3,10 @@
 /// The bytes of a message that is longer than a datagram, shared by reference.
 ///
 /// Readers receive it when it is complete, and its bytes do not change after that.
-public final class LargeContent: @unchecked Sendable {
+package final class LargeContent: @unchecked Sendable {
   let base: UnsafeMutableRawPointer
   /// The number of bytes.
-  public let count: Int
+  package let count: Int
   /// Bytes reserved before the first one. The topic is stored at their end, so it precedes the payload as in
   /// other messages.
   static let margin = 256
@@ -14,7 +14,7 @@ public final class LargeContent: @unchecked Sendable {
   /// Copies bytes.
   ///
   /// - Returns: nil when the system has no memory for them, or there are none.
-  public init?(copying bytes: UnsafeRawBufferPointer) {
+  package init?(copying bytes: UnsafeRawBufferPointer) {
     guard let source = bytes.baseAddress, bytes.count > 0,
       let memory = ZeroedMemory.tryAllocate(bytes: Self.margin + bytes.count)
     else { return nil }
@@ -46,12 +46,12 @@ public final class LargeContent: @unchecked Sendable {
   }
 
   /// The bytes; valid as long as the content is retained.
-  public var bytes: UnsafeRawBufferPointer { UnsafeRawBufferPointer(start: base, count: count) }
+  package var bytes: UnsafeRawBufferPointer { UnsafeRawBufferPointer(start: base, count: count) }
 
   /// A 64-bit checksum of the bytes. It detects damage, but does not authenticate.
   ///
   /// Folded 64 x 64 bit multiplications in four lanes, as the checksum of frames.
-  public var checksum: UInt64 { Self.checksum(of: bytes) }
+  package var checksum: UInt64 { Self.checksum(of: bytes) }
 
   /// Returns the same checksum of any bytes.
   static func checksum(of bytes: UnsafeRawBufferPointer) -> UInt64 {

@@ -8,7 +8,7 @@ extension Node {
   /// Replaces the limits of what is sent. The new ones apply from now on.
   ///
   /// - Throws: `ConfigurationError` when one is out of its limits; nothing changed.
-  public mutating func setLimits(_ rules: SendingRules) throws(ConfigurationError) {
+  package mutating func setLimits(_ rules: SendingRules) throws(ConfigurationError) {
     try rules.validate()
     _ = limits.settle(counters, now: Instant())
     for slot in links.up { links[slot].bytesUncounted = 0 }
@@ -17,7 +17,7 @@ extension Node {
   }
 
   /// The present limits of what is sent.
-  public var sendingRules: SendingRules { limits.rules }
+  package var sendingRules: SendingRules { limits.rules }
 
   /// As `flush`, for a node with limits.
   mutating func flushByKind(from first: Int, now: Instant, into effects: inout Effects) -> Bool {

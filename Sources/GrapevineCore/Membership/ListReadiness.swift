@@ -43,7 +43,7 @@ extension Node {
   /// Whether this node is a member, and has the members and the tuples that the cluster had when it joined.
   ///
   /// It stays true until the node leaves.
-  public var isReady: Bool {
+  package var isReady: Bool {
     lifecycle == .connected && hasTuples && (!membership.isEnabled || membership.sync.readiness.isReached)
   }
 

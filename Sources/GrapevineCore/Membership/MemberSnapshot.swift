@@ -1,20 +1,20 @@
 // A node's members, as kept over a restart, so that it can join again without an address.
 
 /// A member to contact after a restart.
-public struct RememberedMember: Sendable, Equatable {
+package struct RememberedMember: Sendable, Equatable {
   /// The member's stable id.
-  public var id: StableID
+  package var id: StableID
   /// Its last known run.
-  public var run: MemberID
+  package var run: MemberID
   /// Its name; nil when its address identifies it.
-  public var name: String?
+  package var name: String?
   /// Its last known address.
-  public var endpoint: Endpoint
+  package var endpoint: Endpoint
   /// Its last known incarnation.
-  public var incarnation: UInt32
+  package var incarnation: UInt32
 
   /// Creates a record of a member; `id` is derived from the name or the address.
-  public init(run: MemberID, name: String?, endpoint: Endpoint, incarnation: UInt32) {
+  package init(run: MemberID, name: String?, endpoint: Endpoint, incarnation: UInt32) {
     id = name.map { StableID(name: $0) } ?? StableID(address: endpoint)
     self.run = run
     self.name = name
@@ -24,14 +24,14 @@ public struct RememberedMember: Sendable, Equatable {
 }
 
 /// The members that a node knew, and its own incarnation.
-public struct MemberSnapshot: Sendable, Equatable {
+package struct MemberSnapshot: Sendable, Equatable {
   /// The node's own incarnation; 0 when it never announced itself.
-  public var incarnation: UInt32
+  package var incarnation: UInt32
   /// The other members: first the living, then the failed.
-  public var members: [RememberedMember]
+  package var members: [RememberedMember]
 
   /// Creates a snapshot.
-  public init(incarnation: UInt32 = 0, members: [RememberedMember] = []) {
+  package init(incarnation: UInt32 = 0, members: [RememberedMember] = []) {
     self.incarnation = incarnation
     self.members = members
   }

@@ -6,6 +6,7 @@
 // bring it back; its own new announcement does.
 
 /// Why a member cannot be forgotten.
+@nonexhaustive
 public enum ForgetError: Error, Equatable, Sendable {
   /// No member is known by this id, or it is forgotten already.
   case unknownMember
@@ -26,7 +27,8 @@ extension Node {
   /// Removes a failed or left member from the lists of all members. It is listed again if it returns.
   ///
   /// - Throws: `ForgetError`; nothing changed.
-  public mutating func forget(_ id: StableID, now: Instant, into effects: inout Effects) throws(ForgetError) {
+  package mutating func forget(_ id: StableID, now: Instant, into effects: inout Effects) throws(ForgetError)
+  {
     guard lifecycle == .connected else { throw .notConnected }
     guard let place = membership.table.find(id.value), !membership.table[place].isHidden else {
       throw .unknownMember

@@ -47,7 +47,7 @@ public struct MembershipRules: Sendable, Equatable {
   /// transmissions use the links to its neighbours. The rest are piggybacked on probes and their replies.
   ///
   /// Default: 4, as in memberlist (Lifeguard, arXiv 1707.00788 §V).
-  public var retransmitFactor = 4
+  package var retransmitFactor = 4
 
   /// The minimum time until a suspected member is declared failed, as a multiple of `probeInterval`; 1 to
   /// 100.
@@ -68,7 +68,7 @@ public struct MembershipRules: Sendable, Equatable {
   ///
   /// Default: 10 s, a third of Serf's interval, so that the two sides of a healed partition merge within
   /// seconds.
-  public var reconnectInterval = Duration.seconds(10)
+  package var reconnectInterval = Duration.seconds(10)
 
   /// How long the node remembers members that have failed or left.
   ///
@@ -78,13 +78,13 @@ public struct MembershipRules: Sendable, Equatable {
   /// The interval at which the node compares its whole member list with a neighbour's (anti-entropy).
   ///
   /// Default: 10 s, a third of memberlist's interval, because comparing equal lists costs only one number.
-  public var syncInterval = Duration.seconds(10)
+  package var syncInterval = Duration.seconds(10)
 
   /// The public key that verifies this member's updates about itself; `SignedFact.keyLength` bytes.
   ///
   /// You do not normally set it: the node's driver copies it from its `FactAuthority`. Either all members of
   /// a cluster sign their updates, or none does. Default: empty, for a cluster without signatures.
-  public var identityKey: [UInt8] = []
+  package var identityKey: [UInt8] = []
 
   /// Whether members sign their statements about themselves.
   var signs: Bool { !identityKey.isEmpty }

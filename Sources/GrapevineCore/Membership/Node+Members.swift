@@ -6,14 +6,14 @@ extension Node {
   package var knowsMembers: Bool { !membership.isEnabled || !membership.sync.isNewcomer }
 
   /// Every member that is known, this node among them, in no particular order.
-  public var members: [Member] {
+  package var members: [Member] {
     (0..<membership.table.placesUsed).compactMap {
       membership.table[$0].isHidden ? nil : membership.table.member($0)
     }
   }
 
   /// Returns the member with this id; nil when it is not known.
-  public func member(_ id: StableID) -> Member? {
+  package func member(_ id: StableID) -> Member? {
     membership.table.find(id.value).flatMap {
       membership.table[$0].isHidden ? nil : membership.table.member($0)
     }
@@ -21,7 +21,7 @@ extension Node {
 
   /// Returns the living member with this run, such as the sender of a broadcast; nil when there is none any
   /// more.
-  public func member(ofRun run: MemberID) -> Member? {
+  package func member(ofRun run: MemberID) -> Member? {
     if run == identity { return ownMember }
     return membership.table.place(ofRun: run.value).flatMap { membership.table.member($0) }
   }
@@ -36,7 +36,7 @@ extension Node {
   }
 
   /// The round trips to members that were measured: those of links, and of members that answered a probe.
-  public var roundTrips: [StableID: Nanoseconds] {
+  package var roundTrips: [StableID: Nanoseconds] {
     var times: [StableID: Nanoseconds] = [:]
     for place in 1..<max(1, membership.table.placesUsed) where membership.table[place].isLiving {
       let entry = membership.table[place]
@@ -48,26 +48,26 @@ extension Node {
   }
 
   /// This node as others see it; nil until it has joined.
-  public var ownMember: Member? {
+  package var ownMember: Member? {
     membership.isAnnounced ? membership.table.member(MemberTable.own) : nil
   }
 
   /// How many members there are, without making a list of them.
-  public var memberCounts: MemberCounts { membership.table.counts }
+  package var memberCounts: MemberCounts { membership.table.counts }
 
   /// A hash of the ids, runs and incarnations of the living members.
   package var memberFingerprint: UInt64 { membership.table.fingerprint }
 
   /// Lifeguard's local health multiplier, which is how much this node doubts itself: 0, healthy, to 8.
-  public var localHealth: Int { membership.doubt.multiplier }
+  package var localHealth: Int { membership.doubt.multiplier }
 
   /// The members to keep for the next start.
-  public var memberSnapshot: MemberSnapshot { membership.snapshot }
+  package var memberSnapshot: MemberSnapshot { membership.snapshot }
 
   /// Replaces this node's tags.
   ///
   /// - Throws: `MemberDataError` when the tags are longer than `Member.tagLimit`; nothing changed.
-  public mutating func setTags(_ tags: [String: String], now: Instant) throws(MemberDataError) {
+  package mutating func setTags(_ tags: [String: String], now: Instant) throws(MemberDataError) {
     membership.setTags(try MemberData.encode(tags), now: now)
   }
 
@@ -83,7 +83,7 @@ extension Node {
 
   /// Restores the members of an earlier run, before joining. They are probed from time to time, and the
   /// node's incarnation continues from the snapshot.
-  public mutating func recall(_ snapshot: MemberSnapshot) { membership.recall(snapshot) }
+  package mutating func recall(_ snapshot: MemberSnapshot) { membership.recall(snapshot) }
 
   /// Fills the list of members of a node that has founded a cluster, as if all had joined; for simulations
   /// too large to run every join.

@@ -8,12 +8,12 @@ extension Node {
   ///
   /// - Parameter topic: 1 to 255 bytes; copied.
   /// - Throws: `TopicError`; nothing changed.
-  public mutating func subscribe(_ topic: UnsafeRawBufferPointer) throws(TopicError) {
+  package mutating func subscribe(_ topic: UnsafeRawBufferPointer) throws(TopicError) {
     try order.topics.insert(topic)
   }
 
   /// Removes the subscription to a topic, if there is one.
-  public mutating func unsubscribe(_ topic: UnsafeRawBufferPointer) {
+  package mutating func unsubscribe(_ topic: UnsafeRawBufferPointer) {
     order.topics.remove(topic)
   }
 
@@ -33,10 +33,10 @@ extension Node {
   }
 
   /// The number of topics that this node is subscribed to.
-  public var topicCount: Int { order.topics.count }
+  package var topicCount: Int { order.topics.count }
 
   /// The number of messages that are held back until their dependencies are delivered.
-  public var heldBackCount: Int { order.held.count }
+  package var heldBackCount: Int { order.held.count }
 
   /// Broadcasts a message to the members that are subscribed to a topic, or to all, in the order asked for.
   ///
@@ -50,7 +50,7 @@ extension Node {
   ///   applications never see.
   /// - Throws: `BroadcastError`; nothing of it was sent.
   @discardableResult
-  public mutating func broadcast(
+  package mutating func broadcast(
     _ payload: UnsafeRawBufferPointer, topic: UnsafeRawBufferPointer, order: MessageOrder,
     level: DeliveryLevel = .reliable, isTagged: Bool = false, now: Instant
   ) throws(BroadcastError) -> UInt64 {

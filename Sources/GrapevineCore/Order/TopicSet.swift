@@ -1,6 +1,7 @@
 // A node's subscribed topics.
 
 /// Why a topic cannot be used.
+@nonexhaustive
 public enum TopicError: Error, Equatable, Sendable {
   /// A topic has from 1 to 255 bytes.
   case invalidLength

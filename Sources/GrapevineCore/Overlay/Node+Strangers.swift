@@ -37,9 +37,9 @@ extension Notice.Kind {
 
   /// The member at the address `name` uses an incompatible version of the protocol.
   ///
-  /// Run the same release on both members.
+  /// Upgrade the older member. Each release works only with the previous and the next release.
   public static let otherVersion: Notice.Kind = Notice.Kind("otherVersion") { notice in
-    "\(notice.place) speaks another version of the protocol: run the same release on both members"
+    "\(notice.place) speaks another version of the protocol: upgrade the older member"
   }
 
   /// The cluster at the address `name` requires members to sign their membership records, and this member has

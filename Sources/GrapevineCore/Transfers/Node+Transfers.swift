@@ -13,7 +13,7 @@ extension Node {
   ///   - isTagged: Marks payloads that begin with a tag, for the receivers' sake; the core does not look.
   /// - Returns: The name of the message.
   /// - Throws: `BroadcastError`; nothing changed. `wouldBlock` also when there is no memory for it yet.
-  public mutating func broadcast(
+  package mutating func broadcast(
     large content: LargeContent, topic: UnsafeRawBufferPointer = UnsafeRawBufferPointer(start: nil, count: 0),
     order: MessageOrder = .unordered, isTagged: Bool = false, now: Instant, into effects: inout Effects
   ) throws(BroadcastError) -> TransferID {
@@ -74,7 +74,7 @@ extension Node {
   /// member no more is received here, and neighbours get it from each other.
   ///
   /// - Returns: False when it is complete (for one of this node: when all neighbours have it) or not known.
-  public mutating func cancelTransfer(_ id: TransferID, now: Instant, into effects: inout Effects) -> Bool {
+  package mutating func cancelTransfer(_ id: TransferID, now: Instant, into effects: inout Effects) -> Bool {
     let isRelaying: Bool = beginRelayStep(&effects)
     defer { if isRelaying { endRelayStep(&effects, now: now) } }
     guard transfers.cancel(id, routes, now: now, counters: &counters, into: &effects) else {
@@ -116,7 +116,7 @@ extension Node {
   }
 
   /// Bytes of large messages that are held now.
-  public var transferBytes: Int { transfers.used }
+  package var transferBytes: Int { transfers.used }
 
   /// The links and the tree, for large messages. Without Plumtree all links belong to the tree.
   var routes: Routes {

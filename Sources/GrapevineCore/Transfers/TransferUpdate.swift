@@ -15,6 +15,7 @@ public struct TransferID: Hashable, Sendable {
 }
 
 /// Why a large message could not be received.
+@nonexhaustive
 public enum TransferFailure: UInt8, Sendable {
   /// No neighbour retains the message any more, or no fragment arrived within `TransferRules.patience`.
   case unavailable

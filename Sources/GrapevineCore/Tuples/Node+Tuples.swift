@@ -6,7 +6,7 @@ extension Node {
   /// To be called at about every step; until the first call, the node's clock is used.
   ///
   /// - Parameter milliseconds: Since 1970 (UTC).
-  public mutating func setTimeOfDay(milliseconds: UInt64, now: Instant) {
+  package mutating func setTimeOfDay(milliseconds: UInt64, now: Instant) {
     let corrected: UInt64 = tuples.neighbourClocks.majority.correct(
       milliseconds, limit: tuples.clock.skew, now: now)
     tuples.clock.set(milliseconds: corrected, now: now)
@@ -27,7 +27,7 @@ extension Node {
   /// - Returns: The version written.
   /// - Throws: `TupleError`; nothing changed.
   @discardableResult
-  public mutating func publish(
+  package mutating func publish(
     _ value: UnsafeRawBufferPointer, at key: UnsafeRawBufferPointer, lifetime: TupleLifetime = .permanent,
     if condition: TupleCondition? = nil, now: Instant, into effects: inout Effects
   ) throws(TupleError) -> TupleVersion {
@@ -61,7 +61,7 @@ extension Node {
   /// - Returns: Which write the removal is; nil when there is no such tuple, and nothing changed.
   /// - Throws: `TupleError`; nothing changed.
   @discardableResult
-  public mutating func removeTuple(
+  package mutating func removeTuple(
     at key: UnsafeRawBufferPointer, if condition: TupleCondition? = nil, now: Instant,
     into effects: inout Effects
   ) throws(TupleError) -> TupleVersion? {
@@ -82,7 +82,7 @@ extension Node {
   ///
   /// - Returns: Whether it was news.
   /// - Throws: `TupleError`; nothing changed.
-  public mutating func merge(_ stored: StoredTuple, now: Instant, into effects: inout Effects)
+  package mutating func merge(_ stored: StoredTuple, now: Instant, into effects: inout Effects)
     throws(TupleError)
     -> Bool
   {
@@ -104,46 +104,47 @@ extension Node {
   }
 
   /// The tuple of a key; nil when there is none.
-  public func tuple(at key: UnsafeRawBufferPointer) -> Tuple? {
+  package func tuple(at key: UnsafeRawBufferPointer) -> Tuple? {
     guard let place = tuples.table.find(key), tuples.table.isVisible(place) else { return nil }
     return tuples.table.tuple(place)
   }
 
   /// The tuple of a key, or the memory of its removal; nil when there is neither.
-  public func storedTuple(at key: UnsafeRawBufferPointer) -> StoredTuple? {
+  package func storedTuple(at key: UnsafeRawBufferPointer) -> StoredTuple? {
     tuples.table.find(key).map { tuples.table.stored($0) }
   }
 
   /// The tuples with keys that begin with `prefix`, in order of their keys.
-  public func tuples(prefix: [UInt8] = []) -> [Tuple] { tuples.table.tuples(prefix: prefix) }
+  package func tuples(prefix: [UInt8] = []) -> [Tuple] { tuples.table.tuples(prefix: prefix) }
 
   /// The number of tuples that have a value.
-  public var tupleCount: Int { tuples.table.visibleCount }
+  package var tupleCount: Int { tuples.table.visibleCount }
 
   /// A hash of the map, with the removals that are remembered. Members with the same map have the same number.
-  public var tupleFingerprint: UInt64 { tuples.table.fingerprint }
+  package var tupleFingerprint: UInt64 { tuples.table.fingerprint }
 
   /// The number of removals that are remembered.
-  public var tombstoneCount: Int { tuples.table.tombstoneCount }
+  package var tombstoneCount: Int { tuples.table.tombstoneCount }
 
   /// The time up to which other members have all of this node's tuples. A store keeps it with the tuples, and
   /// `recallTuples` restores it after a restart.
-  public var tuplesSharedAt: TupleClock { tuples.history.sharedAt }
+  package var tuplesSharedAt: TupleClock { tuples.history.sharedAt }
 
   /// The history that a store keeps beside the tuples; `recallTuples` restores it after a restart.
-  public var tupleHistory: TupleHistory { tuples.history }
+  package var tupleHistory: TupleHistory { tuples.history }
 
   /// Restores a tuple from a store, before joining; call `setTimeOfDay` first.
   ///
   /// - Returns: False when it was refused and counted: it is too long or there is no room. A tuple that has expired becomes
   ///   the memory of that.
-  public mutating func recallTuple(_ stored: StoredTuple, now: Instant, into effects: inout Effects) -> Bool {
+  package mutating func recallTuple(_ stored: StoredTuple, now: Instant, into effects: inout Effects) -> Bool
+  {
     guard tuples.isEnabled, lifecycle == .initialized else { return false }
     return tuples.recall(stored, now: now, counters: &counters, into: &effects.changes)
   }
 
   /// Sets up to when the tuples that were recalled are known to others.
-  public mutating func recallTuples(sharedAt: TupleClock) {
+  package mutating func recallTuples(sharedAt: TupleClock) {
     recallTuples(sharedAt: sharedAt, isWhole: true)
   }
 
@@ -151,14 +152,14 @@ extension Node {
   ///
   /// - Parameter isWhole: Whether no tuple was lost on the disk. A lost tuple does not count as removed, so other
   ///   members keep it.
-  public mutating func recallTuples(sharedAt: TupleClock, isWhole: Bool) {
+  package mutating func recallTuples(sharedAt: TupleClock, isWhole: Bool) {
     tuples.recall(TupleHistory(sharedAt: sharedAt), isWhole: isWhole, now: nil)
   }
 
   /// Continues the history of the recalled tuples; call `setTimeOfDay` first.
   ///
   /// - Parameter isWhole: Whether no tuple was lost on the disk.
-  public mutating func recallTuples(_ history: TupleHistory, isWhole: Bool = true, now: Instant) {
+  package mutating func recallTuples(_ history: TupleHistory, isWhole: Bool = true, now: Instant) {
     tuples.recall(history, isWhole: isWhole, now: now)
   }
 
@@ -180,7 +181,7 @@ extension Node {
   ///
   /// Tombstones whose keys begin with `grapevine.removed.` keep tuples removed after their own tombstones are released. A store
   /// keeps them as it does all others.
-  public var storedTuples: [StoredTuple] {
+  package var storedTuples: [StoredTuple] {
     tuples.table.allStored + (tuples.removals.isPaged ? [] : tuples.removals.keys.records)
   }
 }

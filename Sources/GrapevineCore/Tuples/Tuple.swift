@@ -84,6 +84,7 @@ public enum TupleChangeKind: UInt8, Sendable, CaseIterable, BitwiseCopyable {
 }
 
 /// Why a tuple was not written.
+@nonexhaustive
 public enum TupleError: Error, Equatable, Sendable {
   /// The key is longer than `limit` bytes.
   case keyTooLong(limit: Int)

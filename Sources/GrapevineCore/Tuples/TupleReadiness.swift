@@ -187,7 +187,7 @@ public struct TupleProgress: Sendable, Equatable {
 
 extension Node {
   /// The progress of a member that is not ready; nil for others.
-  public var tupleProgress: TupleProgress? {
+  package var tupleProgress: TupleProgress? {
     guard lifecycle == .connected, tuples.isEnabled, !isReady else { return nil }
     return TupleProgress(
       present: tuples.table.count,

@@ -40,7 +40,7 @@ public struct TupleRules: Sendable, Equatable {
   /// The interval at which the node compares its map with a neighbour's (anti-entropy).
   ///
   /// Default: 10 s. Writes are broadcast immediately, so comparisons find differences only after failures.
-  public var syncInterval = Duration.seconds(10)
+  package var syncInterval = Duration.seconds(10)
 
   /// How long after a writer fails its ephemeral tuples are removed permanently.
   ///
@@ -59,7 +59,7 @@ public struct TupleRules: Sendable, Equatable {
   /// If the number of differences exceeds about 0.7 times this limit, the node sends the whole map instead.
   ///
   /// Default: 65,536, which covers 48,000 differences and needs 4 MiB while fully used.
-  public var symbolLimit = 1 << 16
+  package var symbolLimit = 1 << 16
 
   /// Creates the default rules.
   public init() {}

@@ -4,7 +4,7 @@
 // traps. Nothing is copied and nothing allocated.
 
 /// Why received bytes are not a message of ours.
-public enum DecodeError: Error, Equatable, Sendable {
+package enum DecodeError: Error, Equatable, Sendable {
   /// The bytes end before the message does.
   case truncated
   /// A number is outside the range of its field.

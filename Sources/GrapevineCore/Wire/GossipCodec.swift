@@ -1,11 +1,11 @@
 // Encodes and decodes one gossip message without a node: for tools that inspect or measure the wire.
 
 /// Writes and reads single gossip messages as they are encoded inside a link frame.
-public enum GossipCodec {
+package enum GossipCodec {
   /// Writes one reliable message.
   ///
   /// - Returns: The bytes written, or 0 when `buffer` is too small.
-  public static func encode(
+  package static func encode(
     origin: UInt64, sequence: UInt64, hops: UInt8, payload: UnsafeRawBufferPointer,
     into buffer: UnsafeMutableRawBufferPointer
   ) -> Int {
@@ -25,7 +25,7 @@ public enum GossipCodec {
   ///   - bytes: The message, from its first byte.
   ///   - sender: The other end of the link, which is the origin of a message without hops.
   /// - Returns: The message, its payload a part of `bytes`; nil when the bytes are not a gossip message.
-  public static func decode(_ bytes: RawSpan, sender: UInt64 = 1) -> (
+  package static func decode(_ bytes: RawSpan, sender: UInt64 = 1) -> (
     origin: UInt64, sequence: UInt64, payload: UnsafeRawBufferPointer
   )? {
     var cursor = Cursor(bytes)

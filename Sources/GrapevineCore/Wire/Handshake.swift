@@ -138,7 +138,7 @@ struct Connect: Equatable {
 }
 
 /// Why a member does not become a neighbour.
-public enum RefusalReason: UInt8, Sendable {
+package enum RefusalReason: UInt8, Sendable {
   /// Its view is full; it names others.
   case full = 1
   /// It is leaving.

@@ -1,6 +1,7 @@
 // Errors in written addresses.
 
 /// Why a text is not the address of an endpoint, or not one that will do.
+@nonexhaustive
 public enum AddressError: Error, Equatable, Sendable, CustomStringConvertible {
   /// The text is empty, longer than 512 bytes, or holds a byte that no address has.
   case malformed(text: String)

@@ -24,26 +24,26 @@ extension Endpoint {
 
 /// The address of a Unix socket: `unix:DIRECTORY/NUMBER`, `unix:DIRECTORY`, or `unix:NUMBER` for one in the
 /// directory that is meant anyway.
-public struct UnixAddress: Equatable, Sendable {
+package struct UnixAddress: Equatable, Sendable {
   /// The directory, without a slash at its end; nil when only a number was written.
-  public var directory: String?
+  package var directory: String?
   /// The number of the node, 0 when none was written: a free one.
-  public var number: UInt16
+  package var number: UInt16
 
   private static let prefix = "unix:"
 
   /// Creates an address in a directory.
-  public init(directory: String, number: UInt16 = 0) {
+  package init(directory: String, number: UInt16 = 0) {
     self.directory = directory
     self.number = number
   }
 
   /// Whether a text begins with `unix:`, and so is no other kind of address.
-  public static func isWritten(_ text: String) -> Bool { text.hasPrefix(prefix) }
+  package static func isWritten(_ text: String) -> Bool { text.hasPrefix(prefix) }
 
   /// Parses an address. A last part of digits alone is a number; a directory of such a name has a slash at
   /// its end.
-  public init(_ text: String) throws(AddressError) {
+  package init(_ text: String) throws(AddressError) {
     let rest = text.dropFirst(Self.prefix.count)
     guard Self.isWritten(text), !rest.isEmpty, !rest.unicodeScalars.contains(where: { $0.value < 0x20 })
     else {
@@ -69,7 +69,7 @@ public struct UnixAddress: Equatable, Sendable {
   }
 
   /// The address in the form that is parsed.
-  public var text: String {
+  package var text: String {
     guard let directory else { return "\(Self.prefix)\(number)" }
     let base = directory == "/" ? "" : directory
     return number == 0 ? "\(Self.prefix)\(base)/" : "\(Self.prefix)\(base)/\(number)"

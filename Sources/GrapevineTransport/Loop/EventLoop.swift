@@ -12,7 +12,7 @@ import GrapevineCore
 import Synchronization
 
 /// The client of an event loop: usually a node with its transport.
-public protocol EventLoopClient: AnyObject, Sendable {
+package protocol EventLoopClient: AnyObject, Sendable {
   /// Does the work that is due, without waiting, and returns the conditions for the next call. Called on the loop's
   /// thread.
   ///
@@ -26,16 +26,16 @@ public protocol EventLoopClient: AnyObject, Sendable {
 }
 
 /// The conditions for a client's next step.
-public struct EventLoopWait: Equatable, Sendable {
+package struct EventLoopWait: Equatable, Sendable {
   /// When to step at the latest, on the clock of `MonotonicClock`; `Instant.never` when nothing is due.
-  public var deadline: Instant
+  package var deadline: Instant
   /// Whether to step as soon as the watched descriptor is writable.
-  public var wantsWritable: Bool
+  package var wantsWritable: Bool
   /// Whether to step as soon as the watched descriptor is readable; if not, arriving datagrams wait in the system.
-  public var wantsReadable: Bool
+  package var wantsReadable: Bool
 
   /// Creates a wait; by itself it is for a readable descriptor, jobs and `wake()` alone.
-  public init(deadline: Instant = .never, wantsWritable: Bool = false, wantsReadable: Bool = true) {
+  package init(deadline: Instant = .never, wantsWritable: Bool = false, wantsReadable: Bool = true) {
     self.deadline = deadline
     self.wantsWritable = wantsWritable
     self.wantsReadable = wantsReadable
@@ -50,19 +50,7 @@ public struct EventLoopWait: Equatable, Sendable {
 /// After `stop`, the loop watches and steps nothing any more, but jobs still run: one at a time and in
 /// order, on a thread that lives as long as there are any. So callers of an actor that has stopped its loop
 /// never hang.
-///
-/// ## Topics
-///
-/// ### Clients
-///
-/// - ``EventLoopClient``
-/// - ``EventLoopWait``
-///
-/// ### Clocks
-///
-/// - ``MonotonicClock``
-/// - ``WallClock``
-public final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable {
+package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable {
   let state: LoopState
 
   /// Starts the thread.
@@ -72,7 +60,7 @@ public final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable 
   ///   - stackBytes: The thread's stack. Default: 256 KiB, of which only pages in use occupy memory; the jobs
   ///     of a node's actor are shallow. Use more when code of unknown depth runs on the loop.
   /// - Throws: `TransportError.system` when the process may have no more descriptors or threads.
-  public init(name: String = "grapevine", stackBytes: Int = 256 << 10) throws(TransportError) {
+  package init(name: String = "grapevine", stackBytes: Int = 256 << 10) throws(TransportError) {
     state = try LoopState(name: name, stackBytes: stackBytes)
     let thread = LoopThread(state: state, loop: self)
     let error = startThread(name: name, stackBytes: stackBytes) { thread.run() }
@@ -87,30 +75,30 @@ public final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable 
   }
 
   /// The present on the clock that deadlines are measured by.
-  public var now: Instant { MonotonicClock.now() }
+  package var now: Instant { MonotonicClock.now() }
 
   /// The present on the clock that deadlines are measured by.
-  public static func now() -> Instant { MonotonicClock.now() }
+  package static func now() -> Instant { MonotonicClock.now() }
 
   /// Steps the client whenever the descriptor is readable; replaces a descriptor watched before.
   ///
   /// The descriptor must stay open until the loop has stopped or watches another.
   ///
   /// - Throws: `TransportError.system` when the descriptor cannot be watched or the loop has stopped.
-  public func watch(_ descriptor: Int32) throws(TransportError) {
+  package func watch(_ descriptor: Int32) throws(TransportError) {
     try state.poller.watch(descriptor)
   }
 
   /// Makes `client` the one that the loop steps, and steps it soon; replaces the one before.
   ///
   /// The loop does not keep the client alive: it is stepped as long as another reference to it exists.
-  public func attach(_ client: any EventLoopClient) {
+  package func attach(_ client: any EventLoopClient) {
     state.queue.withLock { $0.client = client }
     state.wake()
   }
 
   /// Schedules a step of the client. From any thread, cheap, and many calls make one step.
-  public func wake() { state.wake() }
+  package func wake() { state.wake() }
 
   /// Does a little of the client's work on the caller's thread, which saves a sleeping loop's wake-up. It never waits for a turn.
   ///
@@ -124,7 +112,7 @@ public final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable 
 
   /// Ends the loop after its current turn and releases its thread and descriptors. From any thread, also
   /// the loop's own; returns at once, and calling it again does nothing.
-  public func stop() { state.requestStop() }
+  package func stop() { state.requestStop() }
 
   /// Stops the loop, and returns when its descriptors are closed.
   package func stopAndWait() async {
@@ -135,19 +123,19 @@ public final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable 
   }
 
   /// Whether the caller runs on the loop's thread.
-  public var isCurrent: Bool { state.owner.load(ordering: .relaxed) == currentThread() }
+  package var isCurrent: Bool { state.owner.load(ordering: .relaxed) == currentThread() }
 
   // MARK: Executor
 
   /// Runs the job of an actor on the loop's thread, or after the end of the loop on one of its own; from any thread.
-  public func enqueue(_ job: consuming ExecutorJob) { add(LoopJob(UnownedJob(job), isOfActor: true)) }
+  package func enqueue(_ job: consuming ExecutorJob) { add(LoopJob(UnownedJob(job), isOfActor: true)) }
 
   /// The same for the job of a task that prefers the loop.
   ///
   /// It belongs to no actor. Run as the actor's, a task would change its executor, and so make another job, after each
   /// call that it waits for.
   @_implements(TaskExecutor,enqueue(_:))
-  public func enqueueTask(_ job: consuming ExecutorJob) { add(LoopJob(UnownedJob(job), isOfActor: false)) }
+  package func enqueueTask(_ job: consuming ExecutorJob) { add(LoopJob(UnownedJob(job), isOfActor: false)) }
 
   private func add(_ job: LoopJob) {
     let mustStart = state.queue.withLock { queue in
@@ -163,13 +151,13 @@ public final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable 
   }
 
   /// The loop as the executor of an actor, for its `unownedExecutor`; the actor must keep the loop alive.
-  public func asUnownedSerialExecutor() -> UnownedSerialExecutor { UnownedSerialExecutor(ordinary: self) }
+  package func asUnownedSerialExecutor() -> UnownedSerialExecutor { UnownedSerialExecutor(ordinary: self) }
 
   /// Traps when the caller is not on the loop's thread.
-  public func checkIsolated() {
+  package func checkIsolated() {
     precondition(isCurrent, "expected to run on the event loop's thread")
   }
 
   /// Whether the caller is on the loop's thread.
-  public func isIsolatingCurrentContext() -> Bool? { isCurrent }
+  package func isIsolatingCurrentContext() -> Bool? { isCurrent }
 }

@@ -3,9 +3,9 @@
 import GrapevinePlatform
 
 /// The system's time of day: it follows corrections, and may jump back.
-public enum WallClock {
+package enum WallClock {
   /// Milliseconds since 1970 (UTC); 0 for a clock that is set to a time before.
-  public static func milliseconds() -> UInt64 {
+  package static func milliseconds() -> UInt64 {
     var time = timespec()
     clock_gettime(CLOCK_REALTIME, &time)
     guard time.tv_sec >= 0 else { return 0 }

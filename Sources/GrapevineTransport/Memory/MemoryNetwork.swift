@@ -39,7 +39,7 @@ public final class MemoryNetwork: Sendable {
   /// - Parameter port: The port, or 0 for the next free one; in a fresh network that is 1, 2, 3 and so on.
   /// - Throws: `TransportError.addressInUse`, `noFreePort`, or `system` when the process may have no more
   ///   descriptors; the network is unchanged.
-  public func bind(port: UInt16 = 0) throws(TransportError) -> MemoryTransport {
+  package func bind(port: UInt16 = 0) throws(TransportError) -> MemoryTransport {
     let mailbox = try Mailbox(limit: queueLimit)
     let result: Result<UInt16, TransportError> = ports.withLock { ports in
       guard ports.mailboxes.count < Int(UInt16.max) else { return .failure(.noFreePort) }

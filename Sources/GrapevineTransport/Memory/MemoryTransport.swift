@@ -4,9 +4,9 @@ import GrapevineCore
 import GrapevinePlatform
 
 /// One port of a `MemoryNetwork` as a transport. One thread uses it; it frees the port when released.
-public final class MemoryTransport: DatagramTransport {
+package final class MemoryTransport: DatagramTransport {
   /// Where peers reach this transport, with the real port.
-  public let localEndpoint: Endpoint
+  package let localEndpoint: Endpoint
   private let network: MemoryNetwork
   private let mailbox: Mailbox
   private let entries: UnsafeMutablePointer<Mailbox.Entry> = zeroed(TransportLimits.batch)
@@ -25,20 +25,20 @@ public final class MemoryTransport: DatagramTransport {
   }
 
   /// A descriptor that is readable while datagrams wait; closed after the transport is released.
-  public var fileDescriptor: Int32 { mailbox.descriptor }
+  package var fileDescriptor: Int32 { mailbox.descriptor }
 
   /// The datagrams that may wait: the network's `queueLimit`.
-  public var receiveWindow: Int { mailbox.limit }
+  package var receiveWindow: Int { mailbox.limit }
 
   /// Counters since the transport was made.
-  public var counters: TransportCounters {
+  package var counters: TransportCounters {
     var counters = counted
     counters.receiveDrops = mailbox.dropped
     return counters
   }
 
   /// Receives up to 64 datagrams and discards those of the previous call; returns their number.
-  public func receive() -> Int {
+  package func receive() -> Int {
     count = mailbox.exchange(entries, used: count)
     counted.datagramsReceived += count
     for index in 0..<count {
@@ -49,13 +49,13 @@ public final class MemoryTransport: DatagramTransport {
   }
 
   /// Returns the bytes of a received datagram, valid until the next `receive`; empty when it was truncated.
-  public func datagram(_ index: Int) -> UnsafeRawBufferPointer { mailbox.bytes(of: entry(index)) }
+  package func datagram(_ index: Int) -> UnsafeRawBufferPointer { mailbox.bytes(of: entry(index)) }
 
   /// Whether a received datagram was longer than 2,048 bytes.
-  public func isTruncated(_ index: Int) -> Bool { entry(index).length < 0 }
+  package func isTruncated(_ index: Int) -> Bool { entry(index).length < 0 }
 
   /// Returns the source of a received datagram.
-  public func source(_ index: Int) -> Endpoint { entry(index).source }
+  package func source(_ index: Int) -> Endpoint { entry(index).source }
 
   private func entry(_ index: Int) -> Mailbox.Entry {
     precondition(index >= 0 && index < count, "datagram index out of range")
@@ -64,7 +64,7 @@ public final class MemoryTransport: DatagramTransport {
 
   /// Puts the datagrams into the queues of their destinations; it never blocks. An endpoint outside the
   /// network counts as a failure, as a missing route does with UDP.
-  public func send(_ buffer: borrowing DatagramBuffer, from first: Int) -> Int {
+  package func send(_ buffer: borrowing DatagramBuffer, from first: Int) -> Int {
     guard first < buffer.count else { return 0 }
     var last = Endpoint(high: 0, low: 0, port: 0)
     var target: Mailbox?

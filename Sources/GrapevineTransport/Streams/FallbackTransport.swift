@@ -7,9 +7,9 @@
 import GrapevineCore
 
 /// A transport that sends by UDP, and by stream to peers that UDP does not reach. One thread uses it.
-public final class FallbackTransport: DatagramTransport {
+package final class FallbackTransport: DatagramTransport {
   /// Where peers reach this transport, by UDP and by stream.
-  public let localEndpoint: Endpoint
+  package let localEndpoint: Endpoint
   private let udp: any DatagramTransport
   package let streams: StreamTransport
   /// Nests the descriptors of both.
@@ -41,7 +41,7 @@ public final class FallbackTransport: DatagramTransport {
   ///     for both.
   ///   - receiveBufferBytes: As of `UDPTransport`.
   ///   - configuration: Limits of the streams; their queues hold at least a full receive window of UDP.
-  public convenience init(
+  package convenience init(
     bind endpoint: Endpoint, receiveBufferBytes: Int = 4 << 20, segmentOffload: Bool = true,
     configuration: StreamConfiguration = .init()
   ) throws(TransportError) {
@@ -69,7 +69,7 @@ public final class FallbackTransport: DatagramTransport {
   }
 
   /// Opens both at a written address, as `Endpoint.resolve` reads it; a host name may block.
-  public convenience init(
+  package convenience init(
     bind text: String, receiveBufferBytes: Int = 4 << 20, segmentOffload: Bool = true,
     configuration: StreamConfiguration = .init()
   ) throws(TransportError) {
@@ -87,7 +87,7 @@ public final class FallbackTransport: DatagramTransport {
   /// Puts two transports together that are bound to the same port.
   ///
   /// - Throws: `TransportError.system` when the process may have no more descriptors.
-  public init(_ udp: any DatagramTransport, streams: StreamTransport) throws(TransportError) {
+  package init(_ udp: any DatagramTransport, streams: StreamTransport) throws(TransportError) {
     self.udp = udp
     self.streams = streams
     localEndpoint = udp.localEndpoint
@@ -100,16 +100,16 @@ public final class FallbackTransport: DatagramTransport {
 
   /// Readable while datagrams are queued, connections need handling, or the UDP socket has become writable
   /// again.
-  public var fileDescriptor: Int32 { ready.descriptor }
+  package var fileDescriptor: Int32 { ready.descriptor }
 
   /// That of UDP.
-  public var receiveWindow: Int { udp.receiveWindow }
+  package var receiveWindow: Int { udp.receiveWindow }
 
   /// That of UDP.
-  public var overhead: Int { udp.overhead }
+  package var overhead: Int { udp.overhead }
 
   /// The sum of both transports' counters; a datagram that was sent both ways counts twice.
-  public var counters: TransportCounters {
+  package var counters: TransportCounters {
     var counters = udp.counters
     let others = streams.counters
     counters.datagramsSent += others.datagramsSent
@@ -131,7 +131,7 @@ public final class FallbackTransport: DatagramTransport {
   // MARK: Receiving
 
   /// Receives up to 64 datagrams from one of the two transports, which alternate in being first.
-  public func receive() -> Int {
+  package func receive() -> Int {
     let now = MonotonicClock.now()
     watchWritable(false)
     _ = sendOutgoing()
@@ -193,15 +193,15 @@ public final class FallbackTransport: DatagramTransport {
   }
 
   /// Returns the bytes of a received datagram, valid until the next `receive`; empty when it was truncated.
-  public func datagram(_ index: Int) -> UnsafeRawBufferPointer {
+  package func datagram(_ index: Int) -> UnsafeRawBufferPointer {
     isFromStreams ? streams.datagram(index) : udp.datagram(index)
   }
 
   /// Whether a received datagram was longer than its transport receives.
-  public func isTruncated(_ index: Int) -> Bool { !isFromStreams && udp.isTruncated(index) }
+  package func isTruncated(_ index: Int) -> Bool { !isFromStreams && udp.isTruncated(index) }
 
   /// Returns the source of a received datagram.
-  public func source(_ index: Int) -> Endpoint {
+  package func source(_ index: Int) -> Endpoint {
     isFromStreams ? streams.source(index) : udp.source(index)
   }
 
@@ -211,7 +211,7 @@ public final class FallbackTransport: DatagramTransport {
   /// the system's buffer for UDP is full.
   ///
   /// The descriptor becomes readable, not writable, when more can be sent.
-  public func send(_ buffer: borrowing DatagramBuffer, from first: Int) -> Int {
+  package func send(_ buffer: borrowing DatagramBuffer, from first: Int) -> Int {
     guard first < buffer.count else { return 0 }
     guard sendOutgoing() else { return 0 }
     let now = MonotonicClock.now()

@@ -22,9 +22,9 @@ struct StreamArrival: BitwiseCopyable {
 ///
 /// `send` never stops early: a datagram that does not fit the queue of its connection is dropped, and counted
 /// in `counters.streams`. It allocates when connections open and close, but not for a datagram.
-public final class StreamTransport: DatagramTransport {
+package final class StreamTransport: DatagramTransport {
   /// Where peers reach this transport; the port is the real one.
-  public let localEndpoint: Endpoint
+  package let localEndpoint: Endpoint
   let configuration: StreamConfiguration
   let ready: ReadyQueue
   private(set) var listener: Int32
@@ -79,7 +79,7 @@ public final class StreamTransport: DatagramTransport {
   /// - Parameters:
   ///   - endpoint: An address of this machine, or all zeros for all of them; port 0 picks a free port.
   ///   - configuration: Limits and times.
-  public convenience init(
+  package convenience init(
     bind endpoint: Endpoint, configuration: StreamConfiguration = .init()
   ) throws(TransportError) {
     let socket = try BoundSocket(bind: endpoint, isStream: true)
@@ -98,7 +98,7 @@ public final class StreamTransport: DatagramTransport {
   ///   - number: The number by which the others know this node; 0 picks the lowest that is free.
   ///   - configuration: Limits and times.
   /// - Throws: `TransportError`, `.directoryUnusable` and `.addressInUse` above all.
-  public convenience init(
+  package convenience init(
     directory: String, number: UInt16 = 0, configuration: StreamConfiguration = .init()
   ) throws(TransportError) {
     let seat = try UnixSeat(UnixDirectory(directory), number: number)
@@ -107,7 +107,7 @@ public final class StreamTransport: DatagramTransport {
 
   /// Listens at a written address, as `Endpoint.resolve` reads it, or at a Unix address, as `UnixAddress`
   /// does; a host name may block.
-  public convenience init(
+  package convenience init(
     bind text: String, configuration: StreamConfiguration = .init()
   ) throws(TransportError) {
     let endpoint: Endpoint
@@ -165,13 +165,13 @@ public final class StreamTransport: DatagramTransport {
   }
 
   /// Readable while datagrams are queued or connections need handling.
-  public var fileDescriptor: Int32 { ready.descriptor }
+  package var fileDescriptor: Int32 { ready.descriptor }
 
   /// The datagrams that the queue of one connection holds.
-  public var receiveWindow: Int { TransportLimits.clampedWindow(configuration.queueRoom / 1_202) }
+  package var receiveWindow: Int { TransportLimits.clampedWindow(configuration.queueRoom / 1_202) }
 
   /// Counters since the transport was made.
-  public var counters: TransportCounters {
+  package var counters: TransportCounters {
     var counters = counted
     counters.streams = tally
     counters.streams?.connections = slots.count - freeSlots.count
@@ -182,7 +182,7 @@ public final class StreamTransport: DatagramTransport {
 
   /// Receives up to 64 datagrams and discards those of the previous call. It also handles connections and
   /// their timeouts.
-  public func receive() -> Int {
+  package func receive() -> Int {
     let now = MonotonicClock.now()
     count = 0
     closed.removeAll(keepingCapacity: true)
@@ -196,17 +196,17 @@ public final class StreamTransport: DatagramTransport {
   }
 
   /// Returns the bytes of a received datagram, valid until the next `receive`.
-  public func datagram(_ index: Int) -> UnsafeRawBufferPointer {
+  package func datagram(_ index: Int) -> UnsafeRawBufferPointer {
     let arrival = arrival(index)
     return UnsafeRawBufferPointer(start: arrival.bytes, count: arrival.length)
   }
 
   /// Returns false: a stream with a longer frame is closed.
-  public func isTruncated(_ index: Int) -> Bool { false }
+  package func isTruncated(_ index: Int) -> Bool { false }
 
   /// Returns the source of a received datagram: the connection's address, with the port from the peer's
   /// greeting.
-  public func source(_ index: Int) -> Endpoint { arrival(index).source }
+  package func source(_ index: Int) -> Endpoint { arrival(index).source }
 
   private func arrival(_ index: Int) -> StreamArrival {
     precondition(index >= 0 && index < count, "datagram index out of range")
@@ -214,7 +214,7 @@ public final class StreamTransport: DatagramTransport {
   }
 
   /// Sends the datagrams, or drops and counts them. It always handles all of them.
-  public func send(_ buffer: borrowing DatagramBuffer, from first: Int) -> Int {
+  package func send(_ buffer: borrowing DatagramBuffer, from first: Int) -> Int {
     guard first < buffer.count else { return 0 }
     let now = MonotonicClock.now()
     var last: StreamConnection?

@@ -7,68 +7,68 @@
 import GrapevineCore
 
 /// A cluster on such a network, and one message through it.
-public struct LargeLab: Sendable {
+package struct LargeLab: Sendable {
   /// The number of nodes.
-  public var nodes = 1_500
+  package var nodes = 1_500
   /// The neighbours of each node.
-  public var degree = 5
+  package var degree = 5
   /// The bytes of the message.
-  public var bytes = 1_000_000
+  package var bytes = 1_000_000
   /// The access links, in bits a second: uniform between the two, drawn for each node.
-  public var slowest = 50_000_000
+  package var slowest = 50_000_000
   /// The fastest access link, in bits a second.
-  public var fastest = 150_000_000
+  package var fastest = 150_000_000
   /// The queue of a node's access link, as a time at its rate. The default is about one round trip, as in
   /// routers.
-  public var queue = Duration.milliseconds(200)
+  package var queue = Duration.milliseconds(200)
   /// The one-way delays: uniform between the two, drawn for each pair of nodes and each direction.
-  public var nearest = Duration.milliseconds(40)
+  package var nearest = Duration.milliseconds(40)
   /// The longest one-way delay.
-  public var farthest = Duration.milliseconds(130)
+  package var farthest = Duration.milliseconds(130)
   /// The probability that a datagram is lost on its way, besides drops by queues.
-  public var loss = 0.0
+  package var loss = 0.0
   /// Whether nodes pass a message on only when they have all of it.
-  public var storesAndForwards = false
+  package var storesAndForwards = false
   /// Rules that are left out on purpose.
   package var ablations: Ablations = []
   /// Whether a small message goes before, which shapes the tree.
-  public var isShaped = true
+  package var isShaped = true
   /// The seed of everything.
-  public var seed: UInt64
+  package var seed: UInt64
 
   /// Creates the setup with a seed.
-  public init(seed: UInt64) { self.seed = seed }
+  package init(seed: UInt64) { self.seed = seed }
 
   /// The measured values.
-  public struct Outcome: Sendable {
+  package struct Outcome: Sendable {
     /// Nodes that delivered it, of those that should; and deliveries more than one at a node.
-    public var delivered = 0
+    package var delivered = 0
     /// Nodes that should deliver it.
-    public var expected = 0
+    package var expected = 0
     /// Deliveries beyond one at a node.
-    public var repeated = 0
+    package var repeated = 0
     /// When half of the nodes had it, 99 of 100 and the last one, in seconds from the broadcast.
-    public var median = 0.0
+    package var median = 0.0
     /// When 99 of 100 nodes had it, in seconds.
-    public var p99 = 0.0
+    package var p99 = 0.0
     /// When the last node had it, in seconds.
-    public var last = 0.0
+    package var last = 0.0
     /// Fragments received that were here or not wanted, for each fragment of the message, mean over the nodes.
-    public var duplicates = 0.0
+    package var duplicates = 0.0
     /// Bytes of datagrams received for each byte of the message, mean over the nodes.
-    public var received = 0.0
+    package var received = 0.0
     /// The share of datagrams that queues dropped.
-    public var dropped = 0.0
+    package var dropped = 0.0
     /// Fragments asked for, and rows of parity, for each fragment of the message, mean over the nodes.
-    public var repaired = 0.0
+    package var repaired = 0.0
     /// Rows of parity for each fragment of the message, mean over the nodes.
-    public var parity = 0.0
+    package var parity = 0.0
   }
 
   /// Runs it.
   ///
   /// - Throws: `ConfigurationError` when the nodes' configuration is invalid.
-  public func run() throws(ConfigurationError) -> Outcome {
+  package func run() throws(ConfigurationError) -> Outcome {
     let simulation = try makeCluster()
     var generator = Generator(seed: seed ^ 0x6c61_7267_65)
     let source = generator.below(nodes)

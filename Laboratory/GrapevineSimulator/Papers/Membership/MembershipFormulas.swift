@@ -4,9 +4,9 @@
 /// of their lower bound (Gupta, Chandra, Goldszmidt, PODC 2001).
 ///
 /// Arguments that make no sense give results that make none, but nothing traps.
-public enum MembershipFormulas {
+package enum MembershipFormulas {
   /// e / (e - 1): SWIM's expected first detection, in periods, for very many members that all answer.
-  public static let limitOfFirstDetection = 1 / (1 - Mathematics.exponential(-1))
+  package static let limitOfFirstDetection = 1 / (1 - Mathematics.exponential(-1))
 
   /// SWIM, §3.1: the expected number of periods from a crash at the start of one to the end of the one in which
   /// anybody probes the crashed member first, where each member draws its target anew in each period.
@@ -17,13 +17,13 @@ public enum MembershipFormulas {
   /// - Parameters:
   ///   - members: n, members in the tables, crashed ones that are still probed among them; at least 2.
   ///   - observers: Members that live and probe; n - 1 when one crashes.
-  public static func firstDetectionByChance(members: Int, observers: Int) -> Double {
+  package static func firstDetectionByChance(members: Int, observers: Int) -> Double {
     guard members > 2 else { return 1 }
     return 1 / (1 - power(1 - 1 / Double(members - 1), max(0, observers)))
   }
 
   /// Where observers that probe in rounds are when somebody crashes.
-  public enum RoundPhase: Sendable, Equatable {
+  package enum RoundPhase: Sendable, Equatable {
     /// All have probed equally many members of their round, a number that is uniformly distributed: they began
     /// together.
     case alike
@@ -50,7 +50,7 @@ public enum MembershipFormulas {
   ///   - members: n, as above.
   ///   - observers: As above.
   ///   - phase: Whether the observers' places are the same or independent.
-  public static func firstDetectionInRounds(members: Int, observers: Int, phase: RoundPhase) -> Double {
+  package static func firstDetectionInRounds(members: Int, observers: Int, phase: RoundPhase) -> Double {
     guard members > 2, observers > 0 else { return observers > 0 ? 1 : .infinity }
     let length = members - 1
     switch phase {
@@ -97,7 +97,7 @@ public enum MembershipFormulas {
   ///   - alive: q, the share of members that are alive, 0 to 1.
   ///   - delivery: p, the probability that a datagram arrives.
   ///   - helpers: k, members asked to probe too.
-  public static func falsePositive(alive: Double, delivery: Double, helpers: Int) -> Double {
+  package static func falsePositive(alive: Double, delivery: Double, helpers: Int) -> Double {
     let growth = Mathematics.exponential(alive)
     let square = delivery * delivery
     return alive * (1 - square) * power(1 - alive * square * square, max(0, helpers)) * growth / (growth - 1)
@@ -113,7 +113,7 @@ public enum MembershipFormulas {
   ///   - greatest: The time without confirmations.
   ///   - confirmations: C, others that suspect the same member.
   ///   - wanted: K.
-  public static func suspicion(
+  package static func suspicion(
     least: Double, greatest: Double, confirmations: Int, wanted: Int
   ) -> Double {
     guard wanted > 0 else { return least }
@@ -123,7 +123,7 @@ public enum MembershipFormulas {
   }
 
   /// Lifeguard's LHA-Suspicion: the least time that a suspect has among `members`, in periods: α log10(n), at least α.
-  public static func leastSuspicion(members: Int, factor: Double) -> Double {
+  package static func leastSuspicion(members: Int, factor: Double) -> Double {
     factor * max(1, Mathematics.logarithm(Double(max(1, members))) / Mathematics.logarithm(10))
   }
 
@@ -135,7 +135,7 @@ public enum MembershipFormulas {
   ///   - mistakes: PM, the probability of taking a member that lives for failed within that time.
   ///   - loss: p, the probability that a datagram is lost.
   ///   - seconds: T.
-  public static func leastLoad(members: Int, mistakes: Double, loss: Double, seconds: Double) -> Double {
+  package static func leastLoad(members: Int, mistakes: Double, loss: Double, seconds: Double) -> Double {
     guard mistakes > 0, mistakes < 1, loss > 0, loss < 1, seconds > 0 else { return .nan }
     return Double(members) * Mathematics.logarithm(mistakes) / (Mathematics.logarithm(loss) * seconds)
   }

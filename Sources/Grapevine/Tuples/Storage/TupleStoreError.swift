@@ -3,6 +3,7 @@
 /// An error from a tuple store.
 public struct TupleStoreError: Error, Equatable, Sendable, CustomStringConvertible {
   /// The category of the error.
+  @nonexhaustive
   public enum Reason: Sendable, Hashable {
     /// Another node, possibly in another process, is using the store.
     case inUse

@@ -13,7 +13,7 @@ extension Node {
   /// - Returns: Its sequence number among this node's reliable messages.
   /// - Throws: `BroadcastError`; nothing changed.
   @discardableResult
-  public mutating func broadcast(
+  package mutating func broadcast(
     urgent payload: UnsafeRawBufferPointer,
     topic: UnsafeRawBufferPointer = UnsafeRawBufferPointer(start: nil, count: 0), isTagged: Bool = false,
     now: Instant

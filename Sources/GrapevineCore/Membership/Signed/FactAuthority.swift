@@ -55,25 +55,25 @@ public struct SignedFact: Sendable, Equatable {
 extension Node {
   /// This node's new statement about itself, which is not sent before it is signed; nil when there is nothing to
   /// sign.
-  public var factToSign: [UInt8]? { membership.factToSign }
+  package var factToSign: [UInt8]? { membership.factToSign }
 
   /// Applies the signature of `factToSign`; one of another length is ignored.
-  public mutating func applySignature(_ signature: [UInt8], now: Instant, into effects: inout Effects) {
+  package mutating func applySignature(_ signature: [UInt8], now: Instant, into effects: inout Effects) {
     membership.applySignature(signature, now: now, counters: &counters, into: &effects)
   }
 
   /// Applies a fact from `Effects.facts` after its signature was verified.
-  public mutating func applyVerified(_ fact: SignedFact, now: Instant, into effects: inout Effects) {
+  package mutating func applyVerified(_ fact: SignedFact, now: Instant, into effects: inout Effects) {
     counters.factsVerified &+= 1
     membership.applyVerified(fact, now: now, counters: &counters, into: &effects)
   }
 
   /// Counts a fact from `Effects.facts` with an invalid signature.
-  public mutating func rejectFact(_ fact: SignedFact) { counters.factsRefused &+= 1 }
+  package mutating func rejectFact(_ fact: SignedFact) { counters.factsRefused &+= 1 }
 
   /// Verifies the queued facts, and signs this node's statement. Call it after every datagram, and before
   /// `flush`. It costs next to nothing when neither is pending.
-  public mutating func settleFacts(
+  package mutating func settleFacts(
     with authority: some FactAuthority, now: Instant, into effects: inout Effects
   ) {
     if !effects.facts.isEmpty {

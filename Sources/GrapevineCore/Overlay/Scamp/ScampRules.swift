@@ -24,7 +24,7 @@ public struct ScampRules: Sendable, Equatable {
   ///
   /// Default: 100. With views of v members, a subscription is accepted after v+1 hops on average, so fewer
   /// than one in a thousand reach the limit in a cluster of 10^5 members.
-  public var hopLimit = 100
+  package var hopLimit = 100
 
   /// How long other members keep this node's subscription; 1 s to 10^6 s, or nil for no expiry.
   ///
@@ -45,7 +45,7 @@ public struct ScampRules: Sendable, Equatable {
   ///
   /// The node detects its isolation by monitoring its links. Default: 10 s, ten times as long as a
   /// subscription takes.
-  public var isolationTime = Duration.seconds(10)
+  package var isolationTime = Duration.seconds(10)
 
   /// Breaks the rule that views keep with probability 1/(1+v), to show that the simulator would notice.
   var keepsAlways = false

@@ -109,7 +109,7 @@ public struct TupleRemovals: Sendable, Equatable {
 
 extension Node {
   /// The tombstones that this node keeps; nil when there are none.
-  public var removals: TupleRemovals? {
+  package var removals: TupleRemovals? {
     guard tuples.table.tombstoneCount > 0 else { return nil }
     return TupleRemovals(
       count: tuples.table.tombstoneCount, until: tuples.release.latest.milliseconds &+ tuples.horizon)

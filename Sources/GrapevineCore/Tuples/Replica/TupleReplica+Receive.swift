@@ -8,7 +8,7 @@ extension TupleReplica {
   ///
   /// - Throws: `DecodeError` for a malformed message; the part before the error is applied. The sender is no
   ///   replica of this kind: close the link.
-  public mutating func receive(
+  package mutating func receive(
     _ message: UnsafeRawBufferPointer, from slot: Int, now: Instant, into changes: inout ChangeBuffer
   ) throws(DecodeError) {
     guard replicas.contains(slot) else { throw .unknownKind }

@@ -9,7 +9,7 @@ extension TupleReplica {
   private static var putOffLimit: Nanoseconds { 10_000_000_000 }
 
   /// Handles the work that is due.
-  public mutating func advance(now: Instant, into changes: inout ChangeBuffer) {
+  package mutating func advance(now: Instant, into changes: inout ChangeBuffer) {
     present = max(present, now)
     if map.clock.isInQuestion { askAll(now: now) }
     renew(now: now, into: &changes)
@@ -20,7 +20,7 @@ extension TupleReplica {
   }
 
   /// When `advance` must be called; `hasMessage` and `write` may have something afterwards.
-  public var nextDeadline: Instant {
+  package var nextDeadline: Instant {
     let forgets = !wasLinked && map.table.tombstoneCount > 0
     return min(
       map.nextDeadline(up: map.news.replicas, asked: present),

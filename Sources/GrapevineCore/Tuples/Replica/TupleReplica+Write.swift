@@ -18,7 +18,7 @@ extension TupleReplica {
   /// - Throws: `TupleError`; nothing changed. `.wouldBlock`: a link is far behind but still makes progress,
   ///   or `changes` has no room: send, handle the changes, and retry. `.membershipNeeded`: ephemeral.
   @discardableResult
-  public mutating func publish(
+  package mutating func publish(
     _ value: UnsafeRawBufferPointer, at key: UnsafeRawBufferPointer, lifetime: TupleLifetime = .permanent,
     if condition: TupleCondition? = nil, from slot: Int? = nil, lag: Duration = .zero, now: Instant,
     into changes: inout ChangeBuffer
@@ -36,7 +36,7 @@ extension TupleReplica {
   /// - Returns: The version of the removal; nil when there is no such tuple, and nothing changed.
   /// - Throws: `TupleError`, as `publish`; nothing changed.
   @discardableResult
-  public mutating func remove(
+  package mutating func remove(
     _ key: UnsafeRawBufferPointer, if condition: TupleCondition? = nil, now: Instant,
     into changes: inout ChangeBuffer
   ) throws(TupleError) -> TupleVersion? {
@@ -53,7 +53,7 @@ extension TupleReplica {
   ///
   /// - Returns: Whether it was new.
   /// - Throws: `TupleError`, as `publish`; nothing changed.
-  public mutating func merge(
+  package mutating func merge(
     _ stored: StoredTuple, now: Instant, into changes: inout ChangeBuffer
   ) throws(TupleError) -> Bool {
     try checkRoom(now: now)
@@ -94,7 +94,7 @@ extension TupleReplica {
 // For replicas.
 extension TupleReplica {
   /// Whether something is pending on a link now. `write` may still find nothing to send.
-  public func hasMessage(_ slot: Int, now: Instant) -> Bool {
+  package func hasMessage(_ slot: Int, now: Instant) -> Bool {
     if replicas.contains(slot) {
       return map.owesControl(slot, now: now) || map.hasTuples(slot) || hasNews(slot)
     }
@@ -109,7 +109,7 @@ extension TupleReplica {
   ///
   /// - Parameter buffer: As large as the limit of messages.
   /// - Returns: Its length; 0 when there is none.
-  public mutating func write(
+  package mutating func write(
     _ slot: Int, into buffer: UnsafeMutableRawBufferPointer, now: Instant
   ) -> Int {
     guard replicas.contains(slot), buffer.count > 0 else { return 0 }
@@ -165,7 +165,7 @@ extension TupleReplica {
   /// Returns the next tuple for a reader, valid until the next mutating call; nil when there is none now.
   ///
   /// It counts as sent.
-  public mutating func nextTuple(
+  package mutating func nextTuple(
     _ slot: Int
   ) -> (key: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer)? {
     guard map.news.readers.contains(slot), let place = map.news.next(slot, of: map.table) else {
@@ -178,7 +178,7 @@ extension TupleReplica {
   }
 
   /// Sends a reader the present tuple of a key again.
-  public mutating func tell(_ slot: Int, _ key: UnsafeRawBufferPointer) {
+  package mutating func tell(_ slot: Int, _ key: UnsafeRawBufferPointer) {
     guard map.news.readers.contains(slot), let place = map.table.find(key), map.table.isVisible(place)
     else { return }
     map.news.tell(slot, place)

@@ -19,7 +19,7 @@
 /// replicas were partitioned for that long, neither yields, and removed tuples may reappear.
 ///
 /// Replicas trust each other as members of a cluster do (Docs/security.md). Malformed messages are refused.
-public struct TupleReplica: ~Copyable {
+package struct TupleReplica: ~Copyable {
   let identity: MemberID
   let messageLimit: Int
   var map: TupleMap
@@ -41,7 +41,7 @@ public struct TupleReplica: ~Copyable {
   var present = Instant()
 
   /// Counts since the replica was created; messages count as datagrams.
-  public internal(set) var counters = Counters()
+  package internal(set) var counters = Counters()
   package internal(set) var newsCounters: NewsCounters = NewsCounters()
 
   /// The number of versions queued for slow links; links that are further behind are repaired by comparison.
@@ -57,7 +57,7 @@ public struct TupleReplica: ~Copyable {
   ///   - messageLimit: The longest message, in bytes, at least 2,048; larger values are sent separately, in
   ///     pieces.
   ///   - seed: The seed of all random choices.
-  public init(
+  package init(
     identity: MemberID, rules: TupleRules = TupleRules(), links: Int = 64, messageLimit: Int = 65_536,
     seed: UInt64
   ) {
@@ -82,7 +82,7 @@ public struct TupleReplica: ~Copyable {
   /// Sets the time of day, which is used for timestamps and expiry.
   ///
   /// - Parameter milliseconds: Since 1970 (UTC).
-  public mutating func setTimeOfDay(milliseconds: UInt64, now: Instant) {
+  package mutating func setTimeOfDay(milliseconds: UInt64, now: Instant) {
     map.clock.set(milliseconds: milliseconds, now: now)
   }
 }
@@ -92,7 +92,7 @@ extension TupleReplica {
   /// Adds a link to a replica, and schedules a comparison of the maps.
   ///
   /// Of several links to one replica, the first is used for as long as it is up.
-  public mutating func linkUp(_ slot: Int, peer: MemberID, now: Instant) {
+  package mutating func linkUp(_ slot: Int, peer: MemberID, now: Instant) {
     linkDown(slot, now: now)
     let isSecond = !(slots(of: peer.value)).isEmpty || peer == identity
     peers[slot] = peer.value
@@ -107,19 +107,19 @@ extension TupleReplica {
   }
 
   /// Adds a link to a reader of plain tuples. It is sent all present tuples, and then new ones.
-  public mutating func readerUp(_ slot: Int) {
+  package mutating func readerUp(_ slot: Int) {
     linkDown(slot, now: present)
     map.news.join(slot, isReader: true)
   }
 
   /// Queues all tuples for a reader again.
-  public mutating func rewindReader(_ slot: Int) {
+  package mutating func rewindReader(_ slot: Int) {
     guard map.news.readers.contains(slot) else { return }
     map.news.join(slot, isReader: true)
   }
 
   /// Removes a link.
-  public mutating func linkDown(_ slot: Int, now: Instant) {
+  package mutating func linkDown(_ slot: Int, now: Instant) {
     let wasFirst = map.news.replicas.contains(slot)
     map.news.leave(slot)
     guard replicas.contains(slot) else { return }
@@ -149,19 +149,20 @@ extension TupleReplica {
 // The tuples of the map.
 extension TupleReplica {
   /// Returns the value of a key, valid until the next mutating call, and its version; nil when there is none.
-  public func find(_ key: UnsafeRawBufferPointer) -> (value: UnsafeRawBufferPointer, version: TupleVersion)? {
+  package func find(_ key: UnsafeRawBufferPointer) -> (value: UnsafeRawBufferPointer, version: TupleVersion)?
+  {
     guard let place = map.table.find(key), map.table.isVisible(place) else { return nil }
     return (map.table.value(place), map.table[place].version)
   }
 
   /// Returns the tuple of a key; nil when there is none.
-  public func tuple(at key: UnsafeRawBufferPointer) -> Tuple? {
+  package func tuple(at key: UnsafeRawBufferPointer) -> Tuple? {
     guard let place = map.table.find(key), map.table.isVisible(place) else { return nil }
     return map.table.tuple(place)
   }
 
   /// Returns one of the tuples, valid until the next mutating call; nil when there is none.
-  public func anyTuple() -> (key: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer)? {
+  package func anyTuple() -> (key: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer)? {
     for place in 0..<map.table.placesUsed where !map.table[place].isFree && map.table.isVisible(place) {
       return (map.table.key(place), map.table.value(place))
     }
@@ -169,29 +170,29 @@ extension TupleReplica {
   }
 
   /// Whether a key has a tombstone.
-  public func remembersRemoval(_ key: UnsafeRawBufferPointer) -> Bool {
+  package func remembersRemoval(_ key: UnsafeRawBufferPointer) -> Bool {
     map.table.find(key).map { map.table.traits($0).contains(.tombstone) } ?? false
   }
 
   /// Returns the tuple or the tombstone of a key; nil when there is neither.
-  public func storedTuple(at key: UnsafeRawBufferPointer) -> StoredTuple? {
+  package func storedTuple(at key: UnsafeRawBufferPointer) -> StoredTuple? {
     map.table.find(key).map { map.table.stored($0) }
   }
 
   /// Returns all tuples and tombstones, in no order.
-  public func storedTuples() -> [StoredTuple] {
+  package func storedTuples() -> [StoredTuple] {
     (0..<map.table.placesUsed).filter { !map.table[$0].isFree }.map { map.table.stored($0) }
   }
 
   /// Returns the tuples with keys that begin with `prefix`, in order of their keys.
-  public func tuples(prefix: [UInt8] = []) -> [Tuple] { map.table.tuples(prefix: prefix) }
+  package func tuples(prefix: [UInt8] = []) -> [Tuple] { map.table.tuples(prefix: prefix) }
 
   /// The number of tuples that have a value.
-  public var tupleCount: Int { map.table.visibleCount }
+  package var tupleCount: Int { map.table.visibleCount }
 
   /// The number of tombstones.
-  public var tombstoneCount: Int { map.table.tombstoneCount }
+  package var tombstoneCount: Int { map.table.tombstoneCount }
 
   /// A hash of the map, tombstones included. Replicas with the same map have the same number.
-  public var fingerprint: UInt64 { map.table.fingerprint }
+  package var fingerprint: UInt64 { map.table.fingerprint }
 }
