@@ -38,7 +38,7 @@ import Testing
     .timeLimit(.minutes(5)),
     .enabled(if: PostgresServer.isUnpacked, "PostgreSQL is not unpacked: make test-tools"))
   struct PostgresTests {
-    private let page = statements(in: "stored-state.md").merging(statements(in: "upgrade-older.md")) { $1 }
+    private let page = statements(in: "stored-state.md").merging(statements(in: "faults.md")) { $1 }
 
     private func sql(_ name: String) throws -> String { try #require(page[name], "no statement '\(name)'") }
 

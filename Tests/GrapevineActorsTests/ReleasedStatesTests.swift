@@ -64,6 +64,6 @@ struct ReleasedStatesTests {
   @Test func `the manual's table and statements for PostgreSQL are the released ones`() throws {
     let text = try String(contentsOf: Self.released.appending(path: "postgres.sql"), encoding: .utf8)
     #expect(text.contains("CREATE TABLE states"))
-    #expect(Repository.blocks("sql", in: "upgrade-older.md").starts(with: text.split(separator: "\n")))
+    #expect(Repository.blocks("sql", in: "faults.md").starts(with: text.split(separator: "\n")))
   }
 }
