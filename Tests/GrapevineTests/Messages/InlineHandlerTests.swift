@@ -70,6 +70,6 @@ struct InlineHandlerTests {
       try await cluster.founder.broadcast([number], topic: "t", order: .fifo)
     }
     #expect(await eventually { await node.statistics.core.deliveries == 200 })
-    #expect(await messages.prefix(200).reduce([]) { $0 + [$1.payload] } == (0..<200).map { [$0] })
+    #expect(await messages.prefix(200).reduce([]) { $0 + [Array($1.payload)] } == (0..<200).map { [$0] })
   }
 }

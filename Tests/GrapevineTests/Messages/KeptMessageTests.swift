@@ -16,7 +16,7 @@ struct KeptMessageTests {
     inbox.deliver(first, missed: &missed)
     for _ in 0..<40 {
       let batch = inbox.emptyBatch()
-      #expect(batch !== kept.batch)
+      #expect(batch !== kept.owner)
       inbox.deliver(consume batch, missed: &missed)
     }
   }

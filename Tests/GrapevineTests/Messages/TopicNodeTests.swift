@@ -56,8 +56,8 @@ struct TopicNodeTests {
     try await member.broadcast("elsewhere", topic: "other")
     try await sending.broadcast([7])
     let plain = try #require(await all.next())
-    #expect(plain.payload == Array("plain".utf8) && plain.sender == member.identity && !plain.isTagged)
-    #expect(await all.next()?.payload == [7])
+    #expect(plain.text == "plain" && plain.sender == member.identity && !plain.isTagged)
+    #expect(await all.next()?.payload.elementsEqual([7]) == true)
     var rest = founder.messages.makeAsyncIterator()
     #expect(await rest.next()?.payload.text == "elsewhere")
     for node in [member, founder] { await node.leave() }
