@@ -8,17 +8,6 @@ import GrapevinePlatform
 
 /// A discrete-event simulation of a cluster.
 ///
-/// ```swift
-/// import GrapevineSimulator
-///
-/// let simulation = try Simulation(seed: 1, model: .hostile(loss: 0.1))
-/// simulation.start(contacts: [])
-/// for _ in 1..<100 { simulation.start(contacts: [0]) }
-/// simulation.at(Instant(nanoseconds: 5_000_000_000)) { _ = $0.broadcast([1, 2, 3], from: 7) }
-/// simulation.run(until: Instant(nanoseconds: 10_000_000_000))
-/// print(simulation.traffic, simulation.counters(of: 3), simulation.trace)
-/// ```
-///
 /// `observer` gets each delivery and event. `model` may change during a run. `trace` is a hash of all events.
 package final class Simulation {
   /// Observations of the simulation, for its observer.
