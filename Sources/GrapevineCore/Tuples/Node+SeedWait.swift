@@ -47,17 +47,23 @@ extension Node {
   ) {
     guard tuples.readiness.isNew, !hasTuples, !tuples.readiness.isBootstrapping, age < SeedWait.interval * 2
     else { return }
-    if tuples.readiness.seedWait.until == Instant(), silentContacts.isEmpty, !roll.hasUnknown {
-      var cursor = Cursor(
-        RawSpan(_unsafeBytes: UnsafeRawBufferPointer(rebasing: payload[SystemMessage.header...])))
-      var notice: Notice = Notice(.contactsAwaited)
-      (notice.endpoint, notice.count) = ((try? PeerRecord(from: &cursor))?.endpoint, 1)
-      effects.add(notice)
-    }
-    tuples.readiness.seedWait.until = now + TupleReadiness.patience
     // One member's broadcasts are enough, however many wait. The jitter lets one of two senders take over.
     if tuples.readiness.seedWait.announceAt != .never {
       tuples.readiness.seedWait.announceAt = now + tuples.jittered(2 * SeedWait.interval)
     }
+    var cursor = Cursor(
+      RawSpan(_unsafeBytes: UnsafeRawBufferPointer(rebasing: payload[SystemMessage.header...])))
+    let seed: Endpoint? = (try? PeerRecord(from: &cursor))?.endpoint
+    // Usually all members have the same seeds, and each stops waiting as soon as they have responded.
+    guard !(seed.map(links.contacts.named.contains) ?? roll.hasUnknown),
+      seed == nil || seed != membership.own.address
+    else { return }
+    if tuples.readiness.seedWait.until == Instant() {
+      var notice: Notice = Notice(.contactsAwaited)
+      (notice.endpoint, notice.count) = (seed, 1)
+      effects.add(notice)
+    }
+    // If the sender crashes, the members that have it as their seed need time to suspect it, and then take over.
+    tuples.readiness.seedWait.until = now + 2 * TupleReadiness.patience
   }
 }

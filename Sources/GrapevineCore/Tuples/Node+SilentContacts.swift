@@ -67,7 +67,8 @@ extension Node {
       (notice.endpoint, notice.count) = (silent.first, max(1, silent.count))
       effects.add(notice)
     }
-    if roll.isIncomplete, now >= tuples.readiness.aloneAt, !links.contacts.areRefusing {
+    let isWaiting: Bool = roll.isIncomplete || now < tuples.readiness.seedWait.until
+    if isWaiting, now >= tuples.readiness.aloneAt, !links.contacts.areRefusing {
       return beginAlone(Notice(.beginsAlone), into: &effects)
     }
     // The last one to answer may have the tuples, and gets its time too.
@@ -92,9 +93,13 @@ extension Node {
     return !roll.awaited(of: silent).isEmpty || roll.hasUnknown && !broadcasts.past.hasHadNeighbours
   }
 
+  /// Whether a seed is alive. A suspected seed may have crashed before it had the tuples, so it counts as silent.
   private func isMember(at contact: Endpoint) -> Bool {
-    if membership.hasLivingMember(at: contact) { return true }
-    return links.contacts.run(at: contact).map { membership.isListed(run: $0) } ?? false
+    let run: UInt64? = links.contacts.run(at: contact)
+    return (0..<membership.table.placesUsed).contains { place in
+      let entry: MemberEntry = membership.table[place]
+      return entry.isAlive && (entry.endpoint == contact || entry.run == run)
+    }
   }
 }
 

@@ -36,7 +36,7 @@ struct TupleReadiness {
   var isBootstrapping: Bool { decideAt == bootstrapAt }
 
   /// Marks the node as ready.
-  mutating func reach() { (isReached, decideAt) = (true, .never) }
+  mutating func reach() { (isReached, decideAt, seedWait) = (true, .never, SeedWait()) }
 }
 
 extension TupleMap {

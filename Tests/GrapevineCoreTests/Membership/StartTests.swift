@@ -131,6 +131,15 @@ struct StartTests {
     #expect(world.run(10_000) { chain.allSatisfy { $0.node.isReady && $0.node.tupleCount == 1 } })
   }
 
+  @Test func `new members keep waiting when their waiting seed crashes, and report if they give up`() throws {
+    let chain = try (2...4).map { try start($0, contacts: [World.endpoint($0 - 1)]) }
+    world.run(8_000)
+    world.crash(chain[0])
+    #expect(!world.run(120_000) { chain.contains { $0.node.isReady } })
+    let impatient = try start(5, contacts: [World.endpoint(4)]) { $0.servesAloneAfter = .seconds(15) }
+    #expect(world.run(20_000) { impatient.node.isReady } && kinds(impatient).contains(.beginsAlone))
+  }
+
   @Test func `members with stores, and a newcomer after them, do not wait for a machine that is gone`() throws
   {
     let disks = try cluster().map { world.stop($0, isKill: true) }
