@@ -98,7 +98,7 @@ public struct TypedMessages<Value: GossipMessage>: AsyncSequence, Sendable {
 
   /// Creates an iterator. From now on, the node queues messages of this type for it.
   public func makeAsyncIterator() -> Iterator {
-    Iterator(loop: scope?.beginLoop() ?? MessageLoop(ClaimedReading(inbox, Self.claim(topic: nil))))
+    Iterator(loop: MessageLoop(scope?.reading ?? ClaimedReading(inbox, Self.claim(topic: nil)), scope: scope))
   }
 
   /// Waits for messages, and decodes them in the caller's task.

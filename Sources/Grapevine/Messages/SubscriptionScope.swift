@@ -1,7 +1,6 @@
 // Keeps a subscription for as long as a sequence, or a loop over it, exists.
 
 import GrapevineCore
-import Synchronization
 
 /// A claim, and the subscription to its topic. Both end when it is released. It does not keep the node alive.
 final class SubscriptionScope: Sendable {
@@ -9,8 +8,6 @@ final class SubscriptionScope: Sendable {
   private let node: WeakNode
   /// Returns whether the node has subscribed; nil if the claim needs no subscription.
   private let request: Task<Bool, Never>?
-  /// Whether a loop reads this claim, and needs every message of it.
-  private let isTaken: Atomic<Bool> = Atomic(false)
 
   /// Creates the scope of a topic to which the node has just subscribed.
   init(subscribed claim: Claim, on node: GossipNode) {
@@ -49,17 +46,6 @@ final class SubscriptionScope: Sendable {
       if await request.value { client.driver.releaseTopic(of: reading.queue.claim) }
     }
   }
-
-  /// Begins a loop. The loops over a scoped claim share its messages. Otherwise each loop receives every message, so a loop
-  /// that runs beside another one gets a claim of its own.
-  func beginLoop() -> MessageLoop {
-    let claim: Claim = reading.queue.claim
-    guard !claim.isScoped, !claim.isForAll, isTaken.exchange(true, ordering: .acquiring), let node = node.node
-    else { return MessageLoop(reading, scope: self) }
-    return SubscriptionScope(claim, on: node, subscribes: request != nil).beginLoop()
-  }
-
-  fileprivate func endLoop() { isTaken.store(false, ordering: .releasing) }
 }
 
 /// What an iterator holds while it exists.
@@ -69,11 +55,9 @@ final class MessageLoop: Sendable {
   let reading: ClaimedReading
   private let scope: SubscriptionScope?
 
-  init(_ reading: ClaimedReading, scope: SubscriptionScope? = nil) {
+  init(_ reading: ClaimedReading, scope: SubscriptionScope?) {
     (queue, self.reading, self.scope) = (reading.queue, reading, scope)
   }
-
-  deinit { scope?.endLoop() }
 }
 
 extension NodeDriver {

@@ -54,8 +54,8 @@ public struct TopicSubscription: AsyncSequence, Sendable {
 
   let scope: SubscriptionScope
 
-  /// Creates an iterator.
-  public func makeAsyncIterator() -> Iterator { Iterator(loop: scope.beginLoop()) }
+  /// Creates an iterator. The iterators of one sequence share its messages.
+  public func makeAsyncIterator() -> Iterator { Iterator(loop: MessageLoop(scope.reading, scope: scope)) }
 
   /// Waits for messages.
   public struct Iterator: AsyncIteratorProtocol {

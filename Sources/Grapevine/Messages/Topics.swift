@@ -23,7 +23,8 @@ extension GossipNode {
   /// Subscribes to a topic, and returns its messages.
   ///
   /// The subscription lasts as long as the returned sequence, or a loop over it, exists. Meanwhile the topic's
-  /// messages do not appear in `messages`, and each running loop receives all of them. Typed messages are not decoded.
+  /// messages do not appear in `messages`, and each such sequence receives all of them. Several loops over one
+  /// sequence share its messages. Typed messages are not decoded.
   ///
   /// If subscribing fails, the loop finishes and the node reports the notice `topicRefused`. To catch the error
   /// instead, use ``subscription(_:includesOwn:)``.

@@ -22,7 +22,7 @@ import Synchronization
 /// | sequence | with several readers |
 /// |---|---|
 /// | ``messages``, ``directMessages``, ``questions`` | each element goes to one reader, as in a work queue |
-/// | ``allMessages``, ``messages(of:)``, ``messages(topic:)``, ``events()``, ``notices`` | each reader receives every element |
+/// | ``allMessages``, ``messages(of:)``, ``messages(topic:)``, ``events()``, ``notices`` | each call or access returns a sequence that receives every element |
 public actor GossipNode {
   /// A node's counters, for monitoring.
   public struct Statistics: Sendable, Equatable {

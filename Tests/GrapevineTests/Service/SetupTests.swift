@@ -87,13 +87,18 @@ struct SetupTests {
     #expect(await plain.next()?.text == "plain")
   }
 
-  @Test func `two loops over one sequence each receive every message`() async throws {
+  @Test func `each sequence receives every message, and a new loop continues where the last one stopped`()
+    async throws
+  {
     let (node, sender) = try await TestCluster.pair()
-    let news = node.messages(topic: "news")
-    var (first, second) = (news.makeAsyncIterator(), news.makeAsyncIterator())
+    let (news, other) = (node.messages(topic: "news"), node.messages(topic: "news"))
+    var first = news.makeAsyncIterator()
     await node.unsubscribe("news")
-    try await sender.broadcast("one", topic: "news")
-    #expect(await [first.next()?.text, second.next()?.text] == ["one", "one"])
+    for text in ["one", "two"] { try await sender.broadcast(text, topic: "news") }
+    #expect(await first.next()?.text == "one")
+    #expect(await news.first { _ in true }?.text == "two")
+    #expect(await other.prefix(2).reduce([]) { $0 + [$1.text] } == ["one", "two"])
+    withExtendedLifetime(first) {}
   }
 
   @Test func `after subscribe, successive loops over a topic miss nothing`() async throws {
