@@ -173,11 +173,11 @@ struct AnswerProgramTests {
     #expect(try answer("sh -c 'kill -PIPE $$; echo alive'; echo ended", to: "") == "ended")
   }
 
-  @Test("a command that fails, or never stops printing, produces no answer")
-  func failures() {
+  @Test("a command that fails produces no answer, and endless output is truncated")
+  func failures() throws {
     #expect(throws: AnswerFailure.self) { try answer("echo partly; exit 3", to: "x") }
     #expect(throws: AnswerFailure.self) { try answer("kill -9 $$", to: "x") }
-    #expect(throws: AnswerFailure.self) { try answer("yes", to: "x") }
+    #expect(try answer("yes", to: "x") == String(repeating: "y\n", count: 50))
   }
 }
 

@@ -141,9 +141,10 @@ struct SealedNodeTests {
     try await founder.join()
     for layer in [nil, try keys(32)] {
       let stranger = try await node(layer, joinTimeout: .seconds(3))
-      await #expect(throws: JoinError.noContactAnswered([founder.localEndpoint.text])) {
+      let error = await #expect(throws: JoinError.self) {
         try await stranger.join([founder.localEndpoint.text])
       }
+      #expect(error == .noContactAnswered([founder.localEndpoint.text], causes: error?.causes ?? []))
     }
     let counters = await founder.statistics.transport.layer
     #expect((counters?.refusedPlain ?? 0) > 0 && (counters?.refusedUnknownKey ?? 0) > 0)

@@ -13,9 +13,20 @@ struct PatienceTests {
     var stage = try Stage.withTwoNeighbours(logMessages: 64)
     stage.send(1, .forwarded(Self.origin, 2, "second", hops: 1))
     stage.send(0, .digest(asking: false, [WireMessage.StreamState(Self.origin, floor: 2)]))
-    stage.pass(4_000)
+    func answerPolls(for milliseconds: Int) {
+      for _ in 0..<milliseconds / 50 {
+        let mark = stage.mark
+        stage.pass(50)
+        for neighbour in 0...1 {
+          for case .question in stage.heard(neighbour, since: mark) {
+            stage.send(neighbour, .answer(PollAnswer(origin: Self.origin, lacked: 1)))
+          }
+        }
+      }
+    }
+    answerPolls(for: 4_000)
     #expect(stage.member.gaps.isEmpty)
-    stage.pass(6_000)
+    answerPolls(for: 6_000)
     #expect(stage.member.gaps.count == 1)
   }
 

@@ -109,13 +109,11 @@ struct JoinTests {
 
   @Test("an urgent request gets in, in the place of a neighbour")
   func urgent() throws {
-    let world = World()
-    let member = try world.add(1, configuration: Self.narrow)
-    world.join(member, [])
-    for number in 2...4 { _ = try Intruder(number, id: UInt64(number), linksWith: member, in: world) }
-    #expect(member.node.neighbourCount == 2)
-    #expect(member.node.neighbours.contains { $0.member == MemberID(4) })
-    #expect(member.counters.linksDown == 1)
+    var stage = try Stage(Self.narrow)
+    try stage.add(3, need: .high)
+    stage.answerDetours()
+    #expect(stage.linked.count == 2 && stage.linked.contains(2))
+    #expect(stage.member.counters.linksDown == 1)
   }
 
   @Test("a newcomer that is refused turns to those that were named")

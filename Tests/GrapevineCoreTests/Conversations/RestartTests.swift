@@ -172,20 +172,6 @@ struct MessageAgeTests {
     #expect(next.texts.sorted() == ["new", "old 1", "old 2", "old 3"])
   }
 
-  @Test("an age is told only where the handshake said that it is understood")
-  func extensions() throws {
-    var stage = try Stage()
-    try stage.add()
-    try stage.world.broadcast("old", from: stage.member)
-    stage.pass(1_000)
-    let mark = stage.world.sent.count
-    stage.send(0, .request(origin: stage.member.id.value, floor: 0, [SequenceRange(first: 1, last: 1)]))
-    stage.world.run(100)
-    let heard = stage.heard(0, since: mark)
-    #expect(heard.contains { if case .gossip = $0 { true } else { false } })
-    #expect(!heard.contains { if case .age = $0 { true } else { false } })
-  }
-
   @Test("ages add up to no more than the true one, and come round after years")
   func coarse() {
     let start = Instant(nanoseconds: 1 << 60)

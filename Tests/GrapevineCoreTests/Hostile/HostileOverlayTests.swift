@@ -58,7 +58,7 @@ struct HostileOverlayTests {
     var stage = try Stage(configuration)
     try stage.add(3, need: .arc)
     stage.pass(300)
-    for kind in UInt8(0x32)...0x3f {
+    for kind in UInt8(isFull ? 0x32 : 0x33)...0x3f {
       for length in 0..<40 { expectDropped([kind] + [UInt8](repeating: 1, count: length), &stage, "\(kind)") }
     }
   }

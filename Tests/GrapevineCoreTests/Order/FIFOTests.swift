@@ -105,7 +105,7 @@ struct FIFOTests {
       world.run(20)
     }
     #expect(world.run(10_000) { members[1].texts.contains("3") })
-    #expect(members[1].gaps == [.gap(origin: MemberID(1), first: 2, last: 2, missing: 1)])
+    #expect(members[1].gaps == [.gap(origin: MemberID(1), first: 2, last: 2, missing: 1, cause: .evicted)])
     #expect(members[1].orderGaps.isEmpty)
   }
 

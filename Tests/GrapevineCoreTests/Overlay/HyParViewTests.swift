@@ -37,6 +37,7 @@ struct HyParViewTests {
     let mark = stage.mark
     try stage.add(need: .join)
     #expect(stage.walks(since: mark).map(\.neighbour) == [0, 1, 2, 3])
+    stage.answerDetours()
     #expect(stage.linked == [0, 1, 2, 3, 5])
     let goodbye = stage.heard(4, since: mark).contains { if case .disconnect = $0 { true } else { false } }
     #expect(goodbye)
@@ -100,6 +101,7 @@ struct HyParViewTests {
     #expect(stage.greetings(since: mark) == [World.endpoint(50), World.endpoint(51)])
     #expect((52..<60).allSatisfy { stage.knows(Stage.stranger($0)) })
     _ = try stage.accept(50)
+    stage.answerDetours()
     #expect(stage.member.node.neighbourCount == 5 && stage.linked.count == 4)
     stage.send(stage.linked[0], .forwardJoin(ForwardJoin(ttl: 0, newcomer: Stage.stranger(60))))
     #expect(!stage.greetings(since: mark).contains(World.endpoint(60)))
@@ -184,6 +186,7 @@ struct HyParViewTests {
     // A walk that ends here costs others nothing.
     stage.send(0, .forwardJoin(ForwardJoin(ttl: 0, newcomer: Self.newcomer)))
     #expect(try stage.refusal(51, .high) == nil)
+    stage.answerDetours()
     #expect(stage.linked.count == 4)
     stage.pass(300)
     #expect(try stage.refusal(52, .high) == nil)

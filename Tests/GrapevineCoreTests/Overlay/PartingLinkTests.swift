@@ -22,6 +22,7 @@ struct PartingLinkTests {
   @Test func `a displaced neighbour keeps its link until it has confirmed its backlog`() throws {
     var stage = try behind()
     try stage.add(need: .join)
+    stage.answerDetours()
     stage.pass(1_000)
     #expect(stage.linked == [0, 1, 2, 3, 4, 5])
     confirm(4, in: &stage)

@@ -65,6 +65,16 @@ struct Stage {
 
   mutating func send(_ neighbour: Int, body: [UInt8]) { neighbours[neighbour].send(body, in: world) }
 
+  /// Returns the member's searches for a detour through another neighbour, as a connected cluster would.
+  mutating func answerDetours() {
+    world.run(1)
+    for neighbour in linked {
+      guard let other = linked.first(where: { $0 != neighbour }) else { return }
+      for case .detour(let detour) in heard(neighbour) { send(other, .detour(detour)) }
+    }
+    world.run(1)
+  }
+
   mutating func loseFrame(of neighbour: Int) { neighbours[neighbour].loseFrame() }
 
   /// Lets time pass, in which all neighbours but some show that they live.

@@ -61,7 +61,9 @@ struct MessageTests {
   @Test("every message that is cut short is refused, at every length", arguments: samples)
   func cut(message: WireMessage) {
     let bytes = bytes(of: [message])
-    for kept in 0..<bytes.count {
+    // A handshake without its features is read, so that the outdated peer can be named.
+    let features = [MessageKind.connect, MessageKind.accept].contains(bytes[0]) ? 2 : 0
+    for kept in 0..<bytes.count - features {
       #expect(throws: DecodeError.truncated) {
         try read(Array(bytes[..<kept])) { try WireMessage(from: &$0, sender: Packet.senderMark) }
       }
