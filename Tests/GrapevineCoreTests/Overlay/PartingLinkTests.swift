@@ -25,9 +25,10 @@ struct PartingLinkTests {
     stage.answerDetours()
     stage.pass(1_000)
     #expect(stage.linked == [0, 1, 2, 3, 4, 5])
-    confirm(4, in: &stage)
+    // The five older links all carry messages, so the newest one is given up.
+    confirm(5, in: &stage)
     stage.pass(300)
-    #expect(stage.linked == [0, 1, 2, 3, 5])
+    #expect(stage.linked == [0, 1, 2, 3, 4])
   }
 
   @Test func `beyond two links that wait, one is closed, so newcomers are always accepted`() throws {
