@@ -214,7 +214,8 @@ extension Node {
           links.contacts.remove(contact)
         }
       } else {
-        let affiliation: Affiliation? = membership.affiliation(for: hello, from: source, links.contacts)
+        let affiliation: Affiliation? = membership.affiliation(
+          for: hello, from: source, links.contacts, ownRuns: order.ownRuns)
         links.onHello(
           hello, from: source, affiliation: affiliation, now: now, counters: &counters, into: &effects)
       }

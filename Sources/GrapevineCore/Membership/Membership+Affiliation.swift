@@ -15,7 +15,9 @@ extension Membership {
   private static var sampleLimit: Int { 256 }
 
   /// Returns what this node tells the sender of a HELLO about its cluster; nil if it keeps no member list.
-  func affiliation(for hello: Hello, from source: Endpoint, _ contacts: borrowing Contacts) -> Affiliation? {
+  func affiliation(for hello: Hello, from source: Endpoint, _ contacts: borrowing Contacts, ownRuns: OwnRuns)
+    -> Affiliation?
+  {
     guard isOpen else { return nil }
     var affiliation = Affiliation()
     affiliation.name = rules.name.isEmpty ? 0 : own.id
@@ -40,6 +42,8 @@ extension Membership {
         affiliation.add(member: table[place].run)
       }
     }
+    // An initiator that left before this node restarted is no longer listed, and knows this node only by an earlier run.
+    for run in ownRuns.origins where !affiliation.isFull { affiliation.add(member: run) }
     return affiliation
   }
 
@@ -54,9 +58,10 @@ extension Membership {
     }
     return (1..<max(1, table.placesUsed)).contains { place in
       let entry: MemberEntry = table[place]
-      guard !entry.isFree, entry.endpoint != source else { return false }
-      return theirs.contains(seed: entry.endpoint) || theirs.contains(member: entry.run)
-        || entry.isCurrent && theirs.contains(member: entry.id)
+      guard !entry.isFree else { return false }
+      if theirs.contains(member: entry.run) { return true }
+      return entry.endpoint != source
+        && (theirs.contains(seed: entry.endpoint) || entry.isCurrent && theirs.contains(member: entry.id))
     }
   }
 }

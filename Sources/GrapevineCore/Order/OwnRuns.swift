@@ -26,6 +26,9 @@ struct OwnRuns {
     runs.append((origin, hasSavedLog, lastUnread))
   }
 
+  /// The IDs of the runs, the latest first.
+  var origins: some Sequence<UInt64> { runs.reversed().lazy.map(\.origin) }
+
   mutating func close() { isOpen = false }
 
   /// Whether the application has sent a message, no reader waits for it, and no kill can have made the application forget it.

@@ -147,6 +147,21 @@ struct FormerAddressTests {
     #expect(world.run(30_000) { survivor.node.memberCounts.alive == 2 })
   }
 
+  @Test func `a member that left returns without seeds to one that has restarted since`() throws {
+    let world = World()
+    let members = try production(in: world)
+    world.leave(members[2])
+    world.run(2_000)
+    let disk = world.stop(members[1])
+    let again = try world.start(1, id: 11, with: world.stop(members[0]), World.tuples)
+    again.node.order.ownRuns.add(members[0].node.identity.value)
+    world.run(5_000)
+    try start(4, id: 4, seeds: [1], in: world)
+    world.run(5_000)
+    let returned = try world.start(2, id: 12, with: disk, World.tuples)
+    #expect(world.run(2_000) { returned.node.memberCounts.alive == 3 })
+  }
+
   @Test func `a new address of a seed's name is joined, although a lost member had it`() throws {
     let world = World()
     let members = try production(in: world)

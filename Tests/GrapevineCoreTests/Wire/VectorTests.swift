@@ -99,6 +99,15 @@ extension WireVector {
     SequenceRange(first: first, last: last)
   }
 
+  private static var affiliation: Affiliation {
+    var affiliation = Affiliation()
+    affiliation.listsInitiator = true
+    affiliation.name = StableID(name: "alpha").value
+    affiliation.add(seed: Endpoint(ipv4: 0xc000_0203, port: 7_946))
+    affiliation.add(member: third)
+    return affiliation
+  }
+
   static let all = tuples + others
 
   private static let others: [WireVector] = [
@@ -119,6 +128,9 @@ extension WireVector {
     .link("compared", .responder, 16, .compared(bits: 2, next: 3, members: 300)),
     .open("hello", .hello(Hello(version: 1, nonce: nonce, sender: initiator))),
     .open("challenge", .challenge(Challenge(nonce: nonce, sender: responder, cookie: cookie))),
+    .open(
+      "challenge-with-cluster",
+      .challenge(Challenge(nonce: nonce, sender: responder, cookie: cookie, affiliation: affiliation))),
     .open(
       "connect",
       .connect(Connect(nonce: nonce, cookie: cookie, sender: initiator, need: .high, window: 64))),
