@@ -107,9 +107,11 @@ final class MessageRun {
     return settled == history.messages.count && !isAnythingUnderWay
   }
 
-  /// Whether a node holds messages back, which may still be delivered.
+  /// Whether a node holds messages back or is receiving a large one, so that more may still be delivered.
   private var isAnythingUnderWay: Bool {
-    plan.members.indices.contains { simulation.heldBackCount(at: $0) > 0 }
+    plan.members.indices.contains {
+      simulation.heldBackCount(at: $0) > 0 || simulation.isReceivingLargeMessage($0)
+    }
   }
 
   private func report() -> MessageReport {

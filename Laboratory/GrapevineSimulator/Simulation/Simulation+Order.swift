@@ -20,4 +20,9 @@ extension Simulation {
 
   /// The number of messages that wait at the node of a process for others to be delivered before them.
   package func heldBackCount(at process: Int) -> Int { processes[process].node?.pointee.heldBackCount ?? 0 }
+
+  /// Returns whether a process waits for the rest of a large message.
+  func isReceivingLargeMessage(_ process: Int) -> Bool {
+    processes[process].node?.pointee.isReceivingLargeMessage ?? false
+  }
 }

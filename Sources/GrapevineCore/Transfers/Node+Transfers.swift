@@ -118,6 +118,9 @@ extension Node {
   /// Bytes of large messages that are held now.
   package var transferBytes: Int { transfers.used }
 
+  /// Whether this node has received part of a large message and waits for the rest.
+  package var isReceivingLargeMessage: Bool { transfers.places.contains { $0?.phase == .receiving } }
+
   /// The links and the tree, for large messages. Without Plumtree all links belong to the tree.
   var routes: Routes {
     @inline(__always) get {

@@ -45,6 +45,10 @@ struct MessageCampaignTests {
     #expect(try MessageCampaign(seed: 143_000_444).run().failures == [])
   }
 
+  @Test func `a run lasts until a member that does not subscribe has passed a large message on`() throws {
+    #expect(try MessageCampaign(seed: 155_100_209).run().failures == [])
+  }
+
   @Test("a member that was paused fetches a large message, though it has measured a long round trip")
   func pausedFetcher() throws {
     var campaign = MessageCampaign(seed: 52_074)
