@@ -20,11 +20,6 @@ extension Configuration {
     try check("rounds", rounds, 1...Int(GossipHeader.hopsLimit))
     try check("viewTarget", viewTarget, 1...56)
     try check("viewCapacity", viewCapacity, viewTarget...56)
-    try check("activeWalkLength", activeWalkLength, 1...Int(Walk.hopsLimit))
-    try check("passiveWalkLength", passiveWalkLength, 0...activeWalkLength)
-    try check("shuffleActiveCount", shuffleActiveCount, 0...PeerRecord.countLimit)
-    try check(
-      "shufflePassiveCount", shufflePassiveCount, 0...PeerRecord.countLimit - shuffleActiveCount)
     if case .scamp(let rules) = overlay { try validate(rules) }
     if let membership { try validate(membership) }
     if let tuples { try validate(tuples) }
@@ -49,7 +44,7 @@ extension Configuration {
       throw ConfigurationError(description: "\(name) is \(value); it must be a power of two")
     }
     for (name, value) in [
-      ("digestDelay", digestDelay), ("graftTimeout", graftTimeout), ("repairTimeout", repairTimeout),
+      ("digestDelay", digestDelay), ("repairTimeout", repairTimeout),
       ("keepaliveInterval", keepaliveInterval),
       ("linkTimeout", linkTimeout), ("handshakeTimeout", handshakeTimeout),
       ("shuffleInterval", shuffleInterval), ("exploreInterval", exploreInterval),
@@ -100,7 +95,6 @@ extension Configuration {
       try check("datagramLimit of members that sign, less what carries it takes", datagramLimit, 512...2_048)
     }
     try check("indirectProbes", rules.indirectProbes, 0...8)
-    try check("retransmitFactor", rules.retransmitFactor, 1...16)
     try check("suspicionFactor", rules.suspicionFactor, 1...100)
     try check("suspicionMaximum", rules.suspicionMaximum, 1...100)
     for (name, value) in [

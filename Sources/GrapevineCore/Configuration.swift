@@ -146,28 +146,6 @@ public struct Configuration: Sendable, Equatable {
   /// Default: 30, as in HyParView (Leitão et al., DSN 2007 §5.1).
   package var passiveCapacity = 30
 
-  /// The length in hops of a new member's random walk (HyParView's ARWL); 1 to 16.
-  ///
-  /// Default: 6, as in HyParView (Leitão et al., DSN 2007 §5.1).
-  package var activeWalkLength = 6
-
-  /// How many hops before the end of its random walk a new member is added to a passive view (HyParView's
-  /// PRWL).
-  ///
-  /// Default: 3, as in HyParView (Leitão et al., DSN 2007 §5.1).
-  package var passiveWalkLength = 3
-
-  /// The number of neighbours listed in a shuffle (HyParView's k_a).
-  ///
-  /// Default: 3, as in HyParView (Leitão et al., DSN 2007 §5.1).
-  package var shuffleActiveCount = 3
-
-  /// The number of passive-view members listed in a shuffle (HyParView's k_p).
-  ///
-  /// The sum of this value and `shuffleActiveCount` must not exceed 8. Default: 4, as in HyParView (Leitão et
-  /// al., DSN 2007 §5.1).
-  package var shufflePassiveCount = 4
-
   /// The maximum number of message streams that the node tracks; at least 8.
   ///
   /// A stream consists of the messages of one sender at one delivery level. When the table is full, the node
@@ -233,13 +211,6 @@ public struct Configuration: Sendable, Equatable {
   ///
   /// Default: 32,768, which matches 4 MiB of 128-byte messages.
   public var logMessages = 32_768
-
-  /// How long Plumtree waits for a message that only lazy neighbours have announced, before it grafts one of
-  /// these neighbours into the broadcast tree.
-  ///
-  /// Default: 150 ms. The tree repairs a lost push in about 60 ms, and a push that was lost twice in about
-  /// 120 ms.
-  package var graftTimeout = Duration.milliseconds(150)
 
   /// How many hops shorter a lazy neighbour's path must be for Plumtree to replace the eager neighbour; 1 to
   /// 15.

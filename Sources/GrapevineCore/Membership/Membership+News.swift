@@ -369,10 +369,8 @@ extension Membership {
 
 // Sending updates.
 extension Membership {
-  /// How many times an update is transmitted.
-  var transmissions: Int {
-    Suspicion.transmissions(rules.retransmitFactor, members: table.livingCount)
-  }
+  /// How many times an update is transmitted. SWIM's λ is 4, as in memberlist (Lifeguard, arXiv 1707.00788 §V).
+  var transmissions: Int { Suspicion.transmissions(4, members: table.livingCount) }
 
   /// Fills a member frame with pending updates.
   mutating func tellNews(in writer: inout Writer, counters: inout Counters) {

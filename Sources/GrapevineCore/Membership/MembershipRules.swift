@@ -41,14 +41,6 @@ public struct MembershipRules: Sendable, Equatable {
   /// Default: 3, as in memberlist (Lifeguard, arXiv 1707.00788 §V).
   public var indirectProbes = 3
 
-  /// The multiplier for how often a membership update is retransmitted (SWIM's λ); 1 to 16.
-  ///
-  /// In a cluster of n members, each member sends an update λ × ceil(log10(n+1)) times. Up to half of these
-  /// transmissions use the links to its neighbours. The rest are piggybacked on probes and their replies.
-  ///
-  /// Default: 4, as in memberlist (Lifeguard, arXiv 1707.00788 §V).
-  package var retransmitFactor = 4
-
   /// The minimum time until a suspected member is declared failed, as a multiple of `probeInterval`; 1 to
   /// 100.
   ///

@@ -283,7 +283,7 @@ extension Recovery {
         queueEnd: queueEnd(place, streams, links), digests, links, now: now)
       if now < end {
         // It looks again before that: a near neighbour may have it by then.
-        searches[place].requestAt = min(end, now + links.configuration.graftTimeout.asNanoseconds)
+        searches[place].requestAt = min(end, now + Plumtree.leastGraftTimeout)
       } else {
         ask(
           suppliers, place, isTreeAlive: !(supply.hopefuls & pushers).isEmpty, streams, &tree, &digests,

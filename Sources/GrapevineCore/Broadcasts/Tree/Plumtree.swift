@@ -421,13 +421,16 @@ extension Plumtree {
     return min(turn, queueEnd) + timeouts * graftTimeout(holders, digests, links, now: now)
   }
 
+  /// The tree repairs a lost push in about 60 ms, and a push that was lost twice in about 120 ms.
+  static var leastGraftTimeout: Nanoseconds { 150_000_000 }
+
   /// Returns how long a message that only `holders` announce may need through the tree: paths differ by some
   /// hops, so one and a half times the longest timeout of these where that is longer.
   private func graftTimeout(
     _ holders: SlotSet, _ digests: borrowing DigestSchedule, _ links: borrowing Links, now: Instant
   ) -> Nanoseconds {
     if let time = digests.pace.quickAnswerTime(holders, links, now: now) { return time }
-    var longest = links.configuration.graftTimeout.asNanoseconds
+    var longest = Self.leastGraftTimeout
     for slot in holders {
       longest = max(longest, links[slot].path.answerTime * 3 / 2)
     }

@@ -20,10 +20,14 @@
 
 /// The rules and timers of HyParView.
 struct HyParView: OverlayAlgorithm {
-  let activeWalk: UInt8
-  let passiveWalk: UInt8
-  let shuffleActive: Int
-  let shufflePassive: Int
+  // These four values are from the HyParView paper (Leitão et al., DSN 2007 §5.1).
+  /// The hops of a new member's random walk (ARWL).
+  let activeWalk: UInt8 = 6
+  /// How many hops before the end of its walk a new member is added to a passive view (PRWL).
+  let passiveWalk: UInt8 = 3
+  /// The neighbours (k_a) and the members of the passive view (k_p) that a shuffle lists.
+  let shuffleActive: Int = 3
+  let shufflePassive: Int = 4
   let target: Int
   let handshakeTimeout: Nanoseconds
   let shuffleInterval: Nanoseconds
@@ -103,10 +107,6 @@ struct HyParView: OverlayAlgorithm {
   static var connectPause: Nanoseconds { 5_000_000 }
 
   init(_ configuration: Configuration) {
-    activeWalk = UInt8(configuration.activeWalkLength)
-    passiveWalk = UInt8(configuration.passiveWalkLength)
-    shuffleActive = configuration.shuffleActiveCount
-    shufflePassive = configuration.shufflePassiveCount
     target = configuration.viewTarget
     handshakeTimeout = configuration.handshakeTimeout.asNanoseconds
     shuffleInterval = configuration.shuffleInterval.asNanoseconds
