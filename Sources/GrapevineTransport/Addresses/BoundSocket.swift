@@ -24,22 +24,23 @@ struct BoundSocket: ~Copyable {
     guard SystemCalls.prepare(descriptor) else { throw .system(call: "fcntl", error: errno) }
     if family == AF_INET6 {
       // Some systems bind `::` to IPv6 alone by default; a system that cannot do both still does IPv6.
-      var off: Int32 = 0
-      setsockopt(descriptor, Int32(IPPROTO_IPV6), IPV6_V6ONLY, &off, socklen_t(MemoryLayout<Int32>.size))
+      SystemCalls.set(descriptor, Int32(IPPROTO_IPV6), IPV6_V6ONLY, to: 0)
     }
     // Lingering connections of an earlier run must not block the port for the next one. Both runs must set
     // this option.
-    if isStream, endpoint.port != 0 { SystemCalls.turnOn(descriptor, SOL_SOCKET, SO_REUSEADDR) }
+    if isStream, endpoint.port != 0 { SystemCalls.set(descriptor, SOL_SOCKET, SO_REUSEADDR, to: 1) }
     if isShared {
-      SystemCalls.turnOn(descriptor, SOL_SOCKET, SO_REUSEADDR)
+      SystemCalls.set(descriptor, SOL_SOCKET, SO_REUSEADDR, to: 1)
       #if canImport(Darwin)
-        SystemCalls.turnOn(descriptor, SOL_SOCKET, SO_REUSEPORT)
+        SystemCalls.set(descriptor, SOL_SOCKET, SO_REUSEPORT, to: 1)
       #endif
     }
-    let error = Self.bind(descriptor, to: endpoint, family: family)
+    let error: Int32 = endpoint.withSocketAddress(family: family) {
+      bind(descriptor, $0, $1) == 0 ? 0 : errno
+    }
     guard error == 0 else { throw Self.explain(error, endpoint) }
     // Only now, or the system might choose a port that another such socket has.
-    if isStream, endpoint.port == 0 { SystemCalls.turnOn(descriptor, SOL_SOCKET, SO_REUSEADDR) }
+    if isStream, endpoint.port == 0 { SystemCalls.set(descriptor, SOL_SOCKET, SO_REUSEADDR, to: 1) }
   }
 
   /// Opens a Unix stream socket, bound to `path` unless that is nil.
@@ -51,7 +52,7 @@ struct BoundSocket: ~Copyable {
     guard descriptor >= 0 else { throw .system(call: "socket", error: -descriptor) }
     guard SystemCalls.prepare(descriptor) else { throw .system(call: "fcntl", error: errno) }
     guard let path else { return }
-    let error = UnixPath.with(path) { Self.bind(descriptor, $0, $1) }
+    let error = UnixPath.with(path) { bind(descriptor, $0, $1) == 0 ? 0 : errno }
     guard error == 0 else { throw .system(call: "bind to \(path)", error: error) }
   }
 
@@ -66,28 +67,6 @@ struct BoundSocket: ~Copyable {
     return descriptor
   }
 
-  /// Returns 0 or the error number.
-  private static func bind(_ descriptor: Int32, to endpoint: Endpoint, family: Int32) -> Int32 {
-    withSocketAddress { address in
-      let length = endpoint.write(to: address, family: family)
-      return bind(descriptor, address.assumingMemoryBound(to: sockaddr.self), length)
-    }
-  }
-
-  /// Calls the system's `bind`, which the function above hides. Returns 0 or the error number.
-  private static func bind(
-    _ descriptor: Int32, _ address: UnsafePointer<sockaddr>, _ length: socklen_t
-  ) -> Int32 {
-    #if canImport(Glibc)
-      let result = Glibc.bind(descriptor, address, length)
-    #elseif canImport(Musl)
-      let result = Musl.bind(descriptor, address, length)
-    #else
-      let result = Darwin.bind(descriptor, address, length)
-    #endif
-    return result == 0 ? 0 : errno
-  }
-
   private static func explain(_ error: Int32, _ endpoint: Endpoint) -> TransportError {
     switch error {
     case EADDRINUSE: .addressInUse(endpoint)
@@ -98,8 +77,11 @@ struct BoundSocket: ~Copyable {
     }
   }
 
-  /// Returns the first endpoint that can be bound; else the last, so that binding it reports the error.
-  static func firstBindable(of endpoints: [Endpoint]) -> Endpoint {
+  /// Resolves a written address, and returns its first endpoint that can be bound; else the last, so that binding
+  /// it reports the error. A host name may block.
+  static func firstBindable(of text: String) throws(TransportError) -> Endpoint {
+    let endpoints: [Endpoint]
+    do { endpoints = try Endpoint.toBind(text) } catch { throw .address(error) }
     for endpoint in endpoints.dropLast() {
       if (try? BoundSocket(bind: endpoint)) != nil { return endpoint }
     }
@@ -108,27 +90,16 @@ struct BoundSocket: ~Copyable {
 
   /// Returns the address that the socket is bound to.
   func boundEndpoint() throws(TransportError) -> Endpoint {
-    let descriptor = descriptor
-    let endpoint = Self.withSocketAddress { address in
-      var length = socklen_t(MemoryLayout<sockaddr_in6>.size)
-      let result = getsockname(descriptor, address.assumingMemoryBound(to: sockaddr.self), &length)
-      return result == 0 ? Endpoint(socketAddress: address) : nil
-    }
+    let endpoint: Endpoint? = Endpoint.read { getsockname(descriptor, $0, $1) }.endpoint
     guard let endpoint else { throw .system(call: "getsockname", error: errno) }
     return endpoint
   }
 
-  private static func withSocketAddress<Result>(_ body: (UnsafeMutableRawPointer) -> Result) -> Result {
-    var address = sockaddr_in6()
-    return withUnsafeMutablePointer(to: &address) { body(UnsafeMutableRawPointer($0)) }
-  }
-
   /// Asks for a buffer of `bytes` bytes and returns the size that the system granted.
   func setBuffer(_ option: Int32, bytes: Int) -> Int {
-    var value = Int32(clamping: max(0, bytes))
+    SystemCalls.set(descriptor, SOL_SOCKET, option, to: Int32(clamping: max(0, bytes)))
+    var value: Int32 = 0
     var length = socklen_t(MemoryLayout<Int32>.size)
-    setsockopt(descriptor, SOL_SOCKET, option, &value, length)
-    value = 0
     getsockopt(descriptor, SOL_SOCKET, option, &value, &length)
     return Int(value)
   }

@@ -63,4 +63,27 @@ extension Endpoint {
     address.storeBytes(of: six, as: sockaddr_in6.self)
     return socklen_t(MemoryLayout<sockaddr_in6>.size)
   }
+
+  /// Calls `body` with the address for a socket of `family`, and with its length.
+  func withSocketAddress<Result>(family: Int32, _ body: (UnsafePointer<sockaddr>, socklen_t) -> Result)
+    -> Result
+  {
+    var address = sockaddr_in6()
+    return withUnsafeMutablePointer(to: &address) { address in
+      let length: socklen_t = write(to: address, family: family)
+      return address.withMemoryRebound(to: sockaddr.self, capacity: 1) { body($0, length) }
+    }
+  }
+
+  /// Makes a system call that fills in an address. The endpoint is nil if the call fails, or is not about IP.
+  static func read<Result: SignedInteger>(
+    from call: (UnsafeMutablePointer<sockaddr>, UnsafeMutablePointer<socklen_t>) -> Result
+  ) -> (result: Result, endpoint: Endpoint?) {
+    var address = sockaddr_storage()
+    var length = socklen_t(MemoryLayout<sockaddr_storage>.size)
+    return withUnsafeMutablePointer(to: &address) { address in
+      let result: Result = address.withMemoryRebound(to: sockaddr.self, capacity: 1) { call($0, &length) }
+      return (result, result < 0 ? nil : Endpoint(socketAddress: address))
+    }
+  }
 }

@@ -5,6 +5,7 @@
 // sent by stream instead. One a second is also sent by UDP, until UDP works again (`PeerPath`).
 
 import GrapevineCore
+import GrapevinePlatform
 
 /// A transport that sends by UDP, and by stream to peers that UDP does not reach. One thread uses it.
 package final class FallbackTransport: DatagramTransport {
@@ -37,27 +38,25 @@ package final class FallbackTransport: DatagramTransport {
   /// Listens for UDP and for connections at the same port.
   ///
   /// - Parameters:
-  ///   - endpoint: An address of this machine, or all zeros for all of them; port 0 picks a port that is free
-  ///     for both.
-  ///   - receiveBufferBytes: As of `UDPTransport`.
-  ///   - configuration: Limits of the streams; their queues hold at least a full receive window of UDP.
-  package convenience init(
-    bind endpoint: Endpoint, receiveBufferBytes: Int = 4 << 20, segmentOffload: Bool = true,
-    configuration: StreamConfiguration = .init()
-  ) throws(TransportError) {
-    let (udp, streams) = try Self.open(endpoint, receiveBufferBytes, configuration)
+  ///   - text: A written address of this machine, as `Endpoint.resolve` reads it; a host name may block. Port 0
+  ///     picks a port that is free for both.
+  ///   - receiveBufferBytes: As of `UDPTransport`. The queues of the streams hold at least a full receive window.
+  package convenience init(bind text: String, receiveBufferBytes: Int = 4 << 20, segmentOffload: Bool = true)
+    throws(TransportError)
+  {
+    let (udp, streams) = try Self.open(BoundSocket.firstBindable(of: text), receiveBufferBytes)
     if !segmentOffload { udp.segmentOffload = false }
     try self.init(udp, streams: streams)
   }
 
   private static func open(
-    _ endpoint: Endpoint, _ receiveBufferBytes: Int, _ configuration: StreamConfiguration
+    _ endpoint: Endpoint, _ receiveBufferBytes: Int
   ) throws(TransportError) -> (UDPTransport, StreamTransport) {
     // The port that is free for UDP may be in use for streams.
     var attempts = endpoint.port == 0 ? bindAttempts : 1
     while true {
       let udp = try UDPTransport(bind: endpoint, receiveBufferBytes: receiveBufferBytes)
-      var configuration = configuration
+      var configuration = StreamConfiguration()
       configuration.queueBytes = max(configuration.queueBytes, udp.receiveWindow * 1_202)
       attempts -= 1
       do throws(TransportError) {
@@ -66,22 +65,6 @@ package final class FallbackTransport: DatagramTransport {
         guard case .addressInUse = error, attempts > 0 else { throw error }
       }
     }
-  }
-
-  /// Opens both at a written address, as `Endpoint.resolve` reads it; a host name may block.
-  package convenience init(
-    bind text: String, receiveBufferBytes: Int = 4 << 20, segmentOffload: Bool = true,
-    configuration: StreamConfiguration = .init()
-  ) throws(TransportError) {
-    let endpoint: Endpoint
-    do {
-      endpoint = try BoundSocket.firstBindable(of: Endpoint.toBind(text))
-    } catch {
-      throw .address(error)
-    }
-    try self.init(
-      bind: endpoint, receiveBufferBytes: receiveBufferBytes, segmentOffload: segmentOffload,
-      configuration: configuration)
   }
 
   /// Puts two transports together that are bound to the same port.
@@ -95,7 +78,7 @@ package final class FallbackTransport: DatagramTransport {
     ready = try ReadyQueue()
     guard ready.add(udp.fileDescriptor, tag: 0, readable: true, writable: false),
       ready.add(streams.fileDescriptor, tag: 1, readable: true, writable: false)
-    else { throw .system(call: "watching a transport", error: StreamSockets.lastError) }
+    else { throw .system(call: "watching a transport", error: errno) }
   }
 
   /// Readable while datagrams are queued, connections need handling, or the UDP socket has become writable

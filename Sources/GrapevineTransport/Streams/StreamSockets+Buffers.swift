@@ -7,12 +7,12 @@ extension StreamSockets {
   /// Makes a TCP socket refuse writes while it has so many unsent bytes: `tcp_notsent_lowat` in the kernel's ip-sysctl.rst. Bytes
   /// that are in flight do not count, so a long path keeps its rate.
   package static func limitUnsent(of socket: Int32, to bytes: Int32) {
-    set(socket, Int32(IPPROTO_TCP), TCP_NOTSENT_LOWAT, to: bytes)
+    SystemCalls.set(socket, Int32(IPPROTO_TCP), TCP_NOTSENT_LOWAT, to: bytes)
   }
 
   /// Fixes the size of the buffer for sending or for receiving. Linux doubles the value: socket(7), SO_SNDBUF.
   package static func limitBuffer(of socket: Int32, isSending: Bool, to bytes: Int32) {
-    set(socket, SOL_SOCKET, isSending ? SO_SNDBUF : SO_RCVBUF, to: bytes / 2)
+    SystemCalls.set(socket, SOL_SOCKET, isSending ? SO_SNDBUF : SO_RCVBUF, to: bytes / 2)
   }
 
   /// Returns the bytes in both buffers: tcp(7) and unix(7), SIOCINQ and SIOCOUTQ; getsockopt(2) of macOS, SO_NREAD and SO_NWRITE.
@@ -33,10 +33,5 @@ extension StreamSockets {
   package static func discardOnClose(_ socket: Int32) {
     var value = linger(l_onoff: 1, l_linger: 0)
     setsockopt(socket, SOL_SOCKET, SO_LINGER, &value, socklen_t(MemoryLayout<linger>.size))
-  }
-
-  private static func set(_ socket: Int32, _ level: Int32, _ option: Int32, to value: Int32) {
-    var value: Int32 = value
-    setsockopt(socket, level, option, &value, socklen_t(MemoryLayout<Int32>.size))
   }
 }

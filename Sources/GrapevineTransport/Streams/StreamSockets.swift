@@ -19,19 +19,12 @@ package enum StreamSockets {
 
   /// Accepts one pending connection; returns it with the peer's address.
   package static func accept(on listener: Int32) -> (descriptor: Int32, peer: Endpoint?) {
-    var address = sockaddr_storage()
-    var length = socklen_t(MemoryLayout<sockaddr_storage>.size)
-    return withUnsafeMutablePointer(to: &address) { pointer in
-      let raw = UnsafeMutableRawPointer(pointer)
-      let socket = OpenDescriptor.connection(
-        at: listener, raw.assumingMemoryBound(to: sockaddr.self), &length)
-      guard socket >= 0 else { return (socket, nil) }
-      guard prepare(socket) else {
-        close(socket)
-        return (-EINVAL, nil)
-      }
-      return (socket, Endpoint(socketAddress: raw))
+    let (socket, peer): (Int32, Endpoint?) = Endpoint.read { OpenDescriptor.connection(at: listener, $0, $1) }
+    guard socket < 0 || prepare(socket) else {
+      close(socket)
+      return (-EINVAL, nil)
     }
+    return (socket, peer)
   }
 
   /// Begins to connect from an address of this machine. Returns a descriptor, even before the connection is
@@ -41,13 +34,9 @@ package enum StreamSockets {
     source.port = 0
     guard let socket = try? BoundSocket(bind: source, isStream: isStream) else { return -EADDRNOTAVAIL }
     guard !isStream || prepare(socket.descriptor) else { return -EINVAL }
-    var address = sockaddr_in6()
     let descriptor = socket.descriptor
-    let family = socket.family
-    let error = withUnsafeMutablePointer(to: &address) { pointer in
-      let raw = UnsafeMutableRawPointer(pointer)
-      let length = remote.write(to: raw, family: family)
-      return connect(descriptor, raw.assumingMemoryBound(to: sockaddr.self), length) == 0 ? 0 : errno
+    let error: Int32 = remote.withSocketAddress(family: socket.family) {
+      connect(descriptor, $0, $1) == 0 ? 0 : errno
     }
     guard error == 0 || error == EINPROGRESS else { return -error }
     return socket.release()
@@ -72,25 +61,21 @@ package enum StreamSockets {
   static func limitSilence(of socket: Int32, to limit: Duration) {
     let milliseconds = max(1, limit.asNanoseconds / 1_000_000)
     #if os(Linux)
-      var value = UInt32(clamping: milliseconds)
-      let option = TCP_USER_TIMEOUT
+      SystemCalls.set(socket, Int32(IPPROTO_TCP), TCP_USER_TIMEOUT, to: Int32(clamping: milliseconds))
     #else
-      var value = Int32(clamping: (milliseconds + 999) / 1_000)
-      let option = TCP_RXT_CONNDROPTIME
+      let seconds = Int32(clamping: (milliseconds + 999) / 1_000)
+      SystemCalls.set(socket, Int32(IPPROTO_TCP), TCP_RXT_CONNDROPTIME, to: seconds)
     #endif
-    setsockopt(socket, Int32(IPPROTO_TCP), option, &value, socklen_t(MemoryLayout.size(ofValue: value)))
   }
 
   /// Has the system probe an idle TCP connection, so that one whose peer has vanished ends: tcp(7), TCP_KEEPIDLE.
   package static func keepAlive(_ socket: Int32, after seconds: Int32) {
-    SystemCalls.turnOn(socket, SOL_SOCKET, SO_KEEPALIVE)
-    var value: Int32 = seconds
+    SystemCalls.set(socket, SOL_SOCKET, SO_KEEPALIVE, to: 1)
     #if os(Linux)
-      let option: Int32 = TCP_KEEPIDLE
+      SystemCalls.set(socket, Int32(IPPROTO_TCP), TCP_KEEPIDLE, to: seconds)
     #else
-      let option: Int32 = TCP_KEEPALIVE
+      SystemCalls.set(socket, Int32(IPPROTO_TCP), TCP_KEEPALIVE, to: seconds)
     #endif
-    setsockopt(socket, Int32(IPPROTO_TCP), option, &value, socklen_t(MemoryLayout<Int32>.size))
   }
 
   /// Returns the error of an attempt to connect; 0 when it succeeded.
@@ -103,12 +88,7 @@ package enum StreamSockets {
 
   /// Whether the other end has accepted the connection: getpeername(2), ENOTCONN.
   package static func isConnected(_ socket: Int32) -> Bool {
-    var address = sockaddr_storage()
-    var length = socklen_t(MemoryLayout<sockaddr_storage>.size)
-    return withUnsafeMutablePointer(to: &address) { pointer in
-      getpeername(socket, UnsafeMutableRawPointer(pointer).assumingMemoryBound(to: sockaddr.self), &length)
-        == 0
-    }
+    Endpoint.read { getpeername(socket, $0, $1) }.result == 0
   }
 
   /// Receives up to `room` bytes; 0 at the end of the stream.
@@ -134,11 +114,6 @@ package enum StreamSockets {
     }
   }
 
-  /// Shuts down the sending direction.
-  static func endSending(_ socket: Int32) {
-    _ = shutdown(socket, Int32(SHUT_WR))
-  }
-
   /// Ends a connection, or listening, and closes the descriptor.
   ///
   /// Closing alone ends nothing while a forked child has a copy of the descriptor (close(2)); `shutdown` does.
@@ -147,24 +122,10 @@ package enum StreamSockets {
     close(socket)
   }
 
-  /// The error for an address of another family.
-  static let otherFamily = -EAFNOSUPPORT
-
-  /// The error of the call before.
-  static var lastError: Int32 { errno }
-
-  static func isTaken(_ error: Int32) -> Bool { error == EADDRINUSE }
-
-  /// Frees memory from `zeroed`.
-  static func release(_ memory: UnsafeMutableRawPointer) { free(memory) }
-
   /// Whether an error only means that nothing can be sent or received right now.
   package static func isTransient(_ error: Int) -> Bool {
     error == Int(EAGAIN) || error == Int(EWOULDBLOCK) || error == Int(EINTR)
   }
-
-  /// Whether an error means that nothing was acknowledged for too long.
-  static func isSilence(_ error: Int) -> Bool { error == Int(ETIMEDOUT) }
 
   /// Whether an error of `accept` means that there are no descriptors or memory left.
   package static func isShortage(_ error: Int32) -> Bool {
@@ -178,7 +139,7 @@ package enum StreamSockets {
 
   private static func prepare(_ socket: Int32) -> Bool {
     // Frames are put together here, so that waiting for more would only delay them.
-    SystemCalls.turnOn(socket, Int32(IPPROTO_TCP), TCP_NODELAY)
+    SystemCalls.set(socket, Int32(IPPROTO_TCP), TCP_NODELAY, to: 1)
     return SystemCalls.prepare(socket)
   }
 }

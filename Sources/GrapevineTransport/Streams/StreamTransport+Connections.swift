@@ -1,6 +1,7 @@
 // Connections: opened on demand, accepted within limits, ended without losing complete frames.
 
 import GrapevineCore
+import GrapevinePlatform
 
 extension StreamTransport {
   private static var sweepInterval: Nanoseconds { 100_000_000 }
@@ -41,7 +42,7 @@ extension StreamTransport {
     switch (seat, endpoint.unixNumber) {
     case (nil, nil): StreamSockets.open(from: localEndpoint, to: endpoint)
     case (let seat?, let number?): StreamSockets.open(path: seat.directory.socketPath(number))
-    default: StreamSockets.otherFamily
+    default: -EAFNOSUPPORT
     }
   }
 
@@ -266,7 +267,7 @@ extension StreamTransport {
       if connection.hasEnded { return drop(connection, now) }
       if !connection.hasEndedSending {
         connection.hasEndedSending = true
-        StreamSockets.endSending(connection.descriptor)
+        _ = shutdown(connection.descriptor, Int32(SHUT_WR))
       }
     }
     watch(connection)
@@ -295,7 +296,7 @@ extension StreamTransport {
 
   /// Closes a connection that has an error.
   private func fail(_ connection: StreamConnection, _ error: Int, _ now: Instant) {
-    if StreamSockets.isSilence(error) { tally.stalled += 1 }
+    if error == Int(ETIMEDOUT) { tally.stalled += 1 }
     drop(connection, now)
   }
 

@@ -10,6 +10,7 @@
 // make that often enough.
 
 import GrapevineCore
+import GrapevinePlatform
 
 /// One received datagram, where it lies in the memory of its connection.
 struct StreamArrival: BitwiseCopyable {
@@ -110,23 +111,14 @@ package final class StreamTransport: DatagramTransport {
   package convenience init(
     bind text: String, configuration: StreamConfiguration = .init()
   ) throws(TransportError) {
-    let endpoint: Endpoint
-    do {
-      if UnixAddress.isWritten(text) {
-        let address = try UnixAddress(text)
-        guard let directory = address.directory else { throw AddressError.unixInvalid(text: text) }
-        try self.init(directory: directory, number: address.number, configuration: configuration)
-        return
-      }
-      endpoint = try BoundSocket.firstBindable(of: Endpoint.toBind(text))
-    } catch let error as AddressError {
-      throw .address(error)
-    } catch let error as TransportError {
-      throw error
-    } catch {
-      throw .address(.malformed(text: text))
+    guard UnixAddress.isWritten(text) else {
+      try self.init(bind: BoundSocket.firstBindable(of: text), configuration: configuration)
+      return
     }
-    try self.init(bind: endpoint, configuration: configuration)
+    let address: UnixAddress
+    do { address = try UnixAddress(text) } catch { throw .address(error) }
+    guard let directory = address.directory else { throw .address(.unixInvalid(text: text)) }
+    try self.init(directory: directory, number: address.number, configuration: configuration)
   }
 
   /// Listens at a socket that is bound.
@@ -143,12 +135,11 @@ package final class StreamTransport: DatagramTransport {
     localEndpoint = endpoint
     let error = StreamSockets.startListening(socket.descriptor)
     guard error == 0 else {
-      throw StreamSockets.isTaken(-error)
-        ? .addressInUse(endpoint) : .system(call: "listen", error: -error)
+      throw -error == EADDRINUSE ? .addressInUse(endpoint) : .system(call: "listen", error: -error)
     }
     guard ready.add(socket.descriptor, tag: Self.listenerTag, readable: true, writable: false),
       ready.add(leftovers.descriptor, tag: Self.leftoverTag, readable: true, writable: false)
-    else { throw .system(call: "watching a listener", error: StreamSockets.lastError) }
+    else { throw .system(call: "watching a listener", error: errno) }
     listener = socket.release()
     slots = Array(repeating: nil, count: configuration.limit)
     freeSlots = (0..<configuration.limit).reversed()
@@ -161,7 +152,7 @@ package final class StreamTransport: DatagramTransport {
       StreamSockets.shut(connection.descriptor)
     }
     StreamSockets.shut(listener)
-    StreamSockets.release(arrivals)
+    free(arrivals)
   }
 
   /// Readable while datagrams are queued or connections need handling.

@@ -44,12 +44,8 @@ package final class MulticastSocket {
       guard setsockopt(sender, Int32(IPPROTO_IP), IP_MULTICAST_IF, &interface, size) == 0 else {
         continue
       }
-      var target = sockaddr_in6()
-      withUnsafeMutablePointer(to: &target) { target in
-        let length = group.write(to: target, family: AF_INET)
-        target.withMemoryRebound(to: sockaddr.self, capacity: 1) { target in
-          _ = sendto(sender, bytes, bytes.count, SystemCalls.noSignal, target, length)
-        }
+      _ = group.withSocketAddress(family: AF_INET) {
+        sendto(sender, bytes, bytes.count, SystemCalls.noSignal, $0, $1)
       }
     }
   }
@@ -58,15 +54,10 @@ package final class MulticastSocket {
   ///
   /// - Returns: The number of its bytes, and its sender; nil when none waits.
   package func receive(into buffer: UnsafeMutableRawBufferPointer) -> (count: Int, source: Endpoint)? {
-    var address = sockaddr_in6()
-    return withUnsafeMutablePointer(to: &address) { address in
-      var length = socklen_t(MemoryLayout<sockaddr_in6>.size)
-      let count = address.withMemoryRebound(to: sockaddr.self, capacity: 1) { address in
-        recvfrom(fileDescriptor, buffer.baseAddress, buffer.count, 0, address, &length)
-      }
-      guard count >= 0, let source = Endpoint(socketAddress: address) else { return nil }
-      return (count, source)
+    let (count, source): (Int, Endpoint?) = Endpoint.read {
+      recvfrom(fileDescriptor, buffer.baseAddress, buffer.count, 0, $0, $1)
     }
+    return source.map { (count, $0) }
   }
 
   /// Joins the group on an interface; repeated calls change nothing.

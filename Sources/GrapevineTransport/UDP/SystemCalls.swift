@@ -23,10 +23,7 @@ import GrapevinePlatform
 typealias MessageCall = @Sendable (Int32, UnsafeMutablePointer<Message>, Int) -> Int32
 
 package enum SystemCalls {
-  #if canImport(Darwin)
-    package static let datagramSocketType = SOCK_DGRAM
-    static let streamSocketType = SOCK_STREAM
-  #elseif canImport(Musl)
+  #if canImport(Darwin) || canImport(Musl)
     package static let datagramSocketType = SOCK_DGRAM
     static let streamSocketType = SOCK_STREAM
   #else
@@ -55,10 +52,10 @@ package enum SystemCalls {
       && fcntl(descriptor, F_SETFL, fcntl(descriptor, F_GETFL) | O_NONBLOCK) != -1
   }
 
-  /// Turns an option of a socket on, where the system knows it.
-  static func turnOn(_ descriptor: Int32, _ level: Int32, _ option: Int32) {
-    var on: Int32 = 1
-    setsockopt(descriptor, level, option, &on, socklen_t(MemoryLayout<Int32>.size))
+  /// Sets an option of a socket, where the system knows it.
+  static func set(_ descriptor: Int32, _ level: Int32, _ option: Int32, to value: Int32) {
+    var value: Int32 = value
+    setsockopt(descriptor, level, option, &value, socklen_t(MemoryLayout<Int32>.size))
   }
 
   #if os(Linux) && !GRAPEVINE_PORTABLE

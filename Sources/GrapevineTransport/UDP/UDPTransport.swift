@@ -58,12 +58,7 @@ public final class UDPTransport: TrainTransport {
   public convenience init(
     bind text: String, receiveBufferBytes: Int = 4 << 20, sendBufferBytes: Int = 4 << 20
   ) throws(TransportError) {
-    let endpoint: Endpoint
-    do {
-      endpoint = try BoundSocket.firstBindable(of: Endpoint.toBind(text))
-    } catch {
-      throw .address(error)
-    }
+    let endpoint: Endpoint = try BoundSocket.firstBindable(of: text)
     try self.init(bind: endpoint, receiveBufferBytes: receiveBufferBytes, sendBufferBytes: sendBufferBytes)
   }
 
