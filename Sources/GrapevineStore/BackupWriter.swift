@@ -58,7 +58,7 @@ package final class BackupWriter: @unchecked Sendable {
     guard !StoreFiles.isSpecial(path) else {
       throw StoreFault(code: 0, "is a link, a pipe or a device: name a file", reason: .other)
     }
-    guard replaces || FileIdentity(of: path) == nil else {
+    guard replaces || FileIdentity(following: path) == nil else {
       throw StoreFault(
         code: 0, "exists already: name another file, or replace it with --force", reason: .other)
     }

@@ -1,6 +1,7 @@
 // A connection of SQLite.
 
 import CGrapevineSQLite
+import GrapevineTransport
 
 /// A connection to a file, closed when the last reference to it and the last of its statements are released.
 final class Connection {
@@ -24,7 +25,7 @@ final class Connection {
   /// (https://sqlite.org/wal.html, §8). `immutable` ignores the log, and so creates none (https://sqlite.org/uri.html, §3.3).
   convenience init(unlocked path: String) throws(StoreFault) {
     let escaped: String = path.utf8.map { ($0 < 16 ? "%0" : "%") + String($0, radix: 16) }.joined()
-    let mode: String = FileIdentity(of: path + "-wal") == nil ? "immutable=1" : "vfs=unix-none"
+    let mode: String = FileIdentity(following: path + "-wal") == nil ? "immutable=1" : "vfs=unix-none"
     try self.init(name: "file:\(escaped)?\(mode)", access: SQLITE_OPEN_READONLY | SQLITE_OPEN_URI)
     _ = gv_sqlite_leave_file(handle)
     try run("PRAGMA locking_mode=EXCLUSIVE")

@@ -75,7 +75,7 @@ public final class SQLiteTupleStorage: TupleStorage, RemovalStorage, @unchecked 
   /// Refuses a file that `load` would refuse for its content. It changes nothing, and a node in another process may be using the
   /// file. Damage is no reason to refuse, since `load` repairs it.
   package func inspect() throws(TupleStoreError) {
-    guard FileIdentity(of: path) != nil else { return }
+    guard FileIdentity(following: path) != nil else { return }
     do throws(StoreFault) {
       try StoreFiles.examine(path, isReadOnly: true)
       // SQLite would delete the log of an empty file.
@@ -220,7 +220,7 @@ public final class SQLiteTupleStorage: TupleStorage, RemovalStorage, @unchecked 
   }
 
   private func keepLock() throws(StoreFault) {
-    guard FileIdentity(of: path + ".lock") != lock?.identity else { return }
+    guard FileIdentity(following: path + ".lock") != lock?.identity else { return }
     do throws(TupleStoreError) {
       lock = try StoreLock(for: path)
     } catch {

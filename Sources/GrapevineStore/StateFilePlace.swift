@@ -37,7 +37,7 @@ final class StateFilePlace {
   }
 
   init(_ path: String) throws(StoreFault) {
-    guard let file = FileIdentity(of: path) else {
+    guard let file = FileIdentity(following: path) else {
       throw StoreFault(code: SQLITE_CANTOPEN, "was deleted while it was opened")
     }
     self.file = file
@@ -48,8 +48,9 @@ final class StateFilePlace {
     #if os(Linux)
       isMountedAlone = gv_is_mount_point(path) != 0
       let folder: FileIdentity? =
-        isMountedAlone ? path.lastIndex(of: "/").flatMap { FileIdentity(of: String(path[...$0])) } : nil
-      guard gv_lock_folder(descriptor, folder.map { $0.device << 32 ^ $0.number } ?? 0) == 0 else {
+        isMountedAlone
+        ? path.lastIndex(of: "/").flatMap { FileIdentity(following: String(path[...$0])) } : nil
+      guard gv_lock_folder(descriptor, folder.map { $0.device << 32 ^ $0.inode } ?? 0) == 0 else {
         throw StoreFault(
           code: SQLITE_MISMATCH,
           "is open at another host that sees it in another folder, so a crash would damage it: mount the whole folder in all containers",

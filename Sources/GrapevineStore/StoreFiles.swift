@@ -16,21 +16,21 @@ final class StoreLock {
   /// - Throws: `TupleStoreError` when another node holds it, or its file cannot be created.
   init(for path: String) throws(TupleStoreError) {
     guard !path.isEmpty else { throw TupleStoreError(.other, "the store of tuples has no name: give it one") }
-    wasThere = FileIdentity(of: path + ".lock") != nil
+    wasThere = FileIdentity(following: path + ".lock") != nil
     // The node also creates its data directory, in which the file may be. If this fails, `open` reports why.
     if !wasThere { try? StoreFiles.createDirectory(of: path) }
     let descriptor = open(path + ".lock", O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK, 0o600)
-    guard descriptor >= 0 else { throw StoreFiles.error(path, "cannot be locked", errno) }
+    guard descriptor >= 0 else { throw StoreFiles.fault("cannot be locked", errno).error(path) }
     guard flock(descriptor, LOCK_EX | LOCK_NB) == 0 else {
       let error = errno
       close(descriptor)
-      guard error == EWOULDBLOCK else { throw StoreFiles.error(path, "cannot be locked", error) }
+      guard error == EWOULDBLOCK else { throw StoreFiles.fault("cannot be locked", error).error(path) }
       throw TupleStoreError(
         .inUse,
         "the store \(path) is in use by another node: stop that node, or give each node a file of its own")
     }
     self.descriptor = descriptor
-    identity = FileIdentity(of: path + ".lock")
+    identity = FileIdentity(following: path + ".lock")
   }
 
   /// Whether a node holds the lock right now.
@@ -182,12 +182,6 @@ enum StoreFiles {
     var text: [CChar] = Array(repeating: 0, count: 40)
     let count: Int = strftime(&text, text.count, "%Y%m%dT%H%M%SZ", &parts)
     return String(validating: text[..<count], as: UTF8.self) ?? ""
-  }
-
-  /// Returns the error for a failed system call, with the remedy.
-  static func error(_ path: String, _ what: String, _ error: Int32) -> TupleStoreError {
-    let fault = fault(what, error)
-    return TupleStoreError(fault.reason ?? .other, "the store \(path) \(fault.text)")
   }
 
   static func fault(_ what: String, _ error: Int32) -> StoreFault {

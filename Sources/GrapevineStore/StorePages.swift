@@ -5,6 +5,7 @@
 
 import GrapevineCore
 import GrapevinePlatform
+import GrapevineTransport
 
 /// The pages of a file that no program has open.
 final class StorePages {
@@ -30,7 +31,7 @@ final class StorePages {
     usableBytes = pageBytes - Int(header[20])
     guard pageBytes >= 512, usableBytes >= 480 else { return nil }
     pageCount = Int(status.st_size) / pageBytes
-    guard StoreFiles.isEmpty(path + "-wal") || FileIdentity(of: path + "-wal") == nil,
+    guard StoreFiles.isEmpty(path + "-wal") || FileIdentity(following: path + "-wal") == nil,
       noteFree(from: Self.number(header[32..<36]), count: Self.number(header[36..<40]))
     else { return nil }
   }

@@ -1,20 +1,7 @@
 // Detects that an open file was moved or deleted, and replaces files atomically.
 
 import GrapevinePlatform
-
-/// The device and inode of a file.
-struct FileIdentity: Hashable {
-  let device: UInt64
-  let number: UInt64
-
-  /// Reads the identity of the file at a path; returns nil when there is none.
-  init?(of path: String) {
-    var status = stat()
-    guard stat(path, &status) == 0 else { return nil }
-    device = UInt64(truncatingIfNeeded: status.st_dev)
-    number = UInt64(truncatingIfNeeded: status.st_ino)
-  }
-}
+import GrapevineTransport
 
 /// The file of an open store and its log. Without its log, a file lacks the latest batches.
 struct StorePlace {
@@ -25,8 +12,8 @@ struct StorePlace {
   init() {}
 
   init(of path: String) {
-    file = FileIdentity(of: path)
-    log = FileIdentity(of: path + "-wal")
+    file = FileIdentity(following: path)
+    log = FileIdentity(following: path + "-wal")
   }
 
   /// Whether the same files are there as before.
@@ -69,7 +56,7 @@ struct StoreReplacement {
   /// Completes a replacement that a crash interrupted: the old file was removed, and the new one did not have
   /// its name yet.
   func resume() throws(StoreFault) {
-    guard FileIdentity(of: path) == nil, FileIdentity(of: whole) != nil else { return }
+    guard FileIdentity(following: path) == nil, FileIdentity(following: whole) != nil else { return }
     // SQLite would read the old file's log into the new one.
     for companion in StoreFiles.companions { unlink(path + companion) }
     try take()

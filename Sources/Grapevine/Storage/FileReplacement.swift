@@ -100,13 +100,7 @@ struct FileReplacement: Sendable {
       var rest = bytes[...]
       while !rest.isEmpty {
         let piece = UnsafeBufferPointer(rebasing: rest)
-        #if canImport(Glibc)
-          let written = uninterrupted { Glibc.write(file, piece.baseAddress, piece.count) }
-        #elseif canImport(Musl)
-          let written = uninterrupted { Musl.write(file, piece.baseAddress, piece.count) }
-        #else
-          let written = uninterrupted { Darwin.write(file, piece.baseAddress, piece.count) }
-        #endif
+        let written = uninterrupted { GrapevinePlatform.write(file, piece.baseAddress, piece.count) }
         // Writing nothing without an error would loop for ever.
         guard written.result > 0 else {
           throw FileFault(call: "write", error: written.error == 0 ? EIO : written.error)

@@ -73,13 +73,7 @@ package final class SnapshotDirectory: Sendable {
         throw error == ENOTDIR ? .notADirectory(path) : .notCreated(directory: path, error: error)
       }
     }
-    #if canImport(Glibc)
-      let opened = uninterrupted { Glibc.open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC) }
-    #elseif canImport(Musl)
-      let opened = uninterrupted { Musl.open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC) }
-    #else
-      let opened = uninterrupted { Darwin.open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC) }
-    #endif
+    let opened = uninterrupted { GrapevinePlatform.open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC) }
     guard opened.error == 0 else {
       throw opened.error == ENOTDIR
         ? .notADirectory(path) : .unusable(directory: path, call: "open", error: opened.error)

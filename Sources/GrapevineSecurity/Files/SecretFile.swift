@@ -41,7 +41,8 @@ struct SecretFile {
     var error: Int32 = 0
     var written = 0
     while written < text.count, error == 0 {
-      let count = systemWrite(descriptor, UnsafeRawBufferPointer(rebasing: text.written[written...]))
+      let rest = UnsafeRawBufferPointer(rebasing: text.written[written...])
+      let count: Int = GrapevinePlatform.write(descriptor, rest.baseAddress, rest.count)
       if count >= 0 { written += count } else if errno != EINTR { error = errno }
     }
     if error == 0, fsync(descriptor) != 0 { error = errno }
@@ -101,8 +102,4 @@ struct SecretFile {
       }
     return SecurityError(reason, "\(path) \(what): \(String(cString: strerror(error))); \(advice)")
   }
-}
-
-private func systemWrite(_ descriptor: Int32, _ bytes: UnsafeRawBufferPointer) -> Int {
-  write(descriptor, bytes.baseAddress, bytes.count)
 }

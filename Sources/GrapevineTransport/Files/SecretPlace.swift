@@ -23,7 +23,8 @@ package enum SecretPlace {
   package static func open(_ path: String) -> Int32 {
     var path = path
     for _ in 0...linkLimit {
-      let descriptor = openFile(path)
+      let opened: Int32 = GrapevinePlatform.open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK)
+      let descriptor: Int32 = opened >= 0 ? opened : -errno
       guard descriptor == -ELOOP, isSafe(link: path), let target = target(of: path) else { return descriptor }
       path = target.hasPrefix("/") ? target : directory(of: path) + target
     }
@@ -137,10 +138,4 @@ package enum SecretPlace {
     }
     return bytes.isEmpty || bytes.count == Int(PATH_MAX) ? nil : String(decoding: bytes, as: UTF8.self)
   }
-}
-
-/// Calls the system's `open`, which a function above hides. Returns minus the error number when it fails.
-private func openFile(_ path: String) -> Int32 {
-  let descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK)
-  return descriptor >= 0 ? descriptor : -errno
 }

@@ -8,21 +8,6 @@
 
   /// One thread waits; any thread may ring, watch or close.
   final class Poller: @unchecked Sendable {
-    /// The state of the watched descriptor.
-    struct Ready: Equatable {
-      var readable = false
-      var writable = false
-    }
-
-    /// State under a lock, so that no call uses a descriptor after it was closed, when its number may belong to
-    /// another file.
-    private struct Guarded {
-      var isOpen = true
-      var watched: Int32 = -1
-      var wantsWritable = false
-      var wantsReadable = true
-    }
-
     private static let eventLimit = 4
 
     private let queue: Int32

@@ -4,31 +4,11 @@
 
 #if os(Linux)
   import CGrapevineLinux
+  import GrapevinePlatform
   import Synchronization
-
-  #if canImport(Glibc)
-    import Glibc
-  #elseif canImport(Musl)
-    import Musl
-  #endif
 
   /// One thread waits; any thread may ring, watch or close.
   final class Poller: @unchecked Sendable {
-    /// The state of the watched descriptor.
-    struct Ready: Equatable {
-      var readable = false
-      var writable = false
-    }
-
-    /// State under a lock, so that no call uses a descriptor after it was closed, when its number may belong to
-    /// another file.
-    private struct Guarded {
-      var isOpen = true
-      var watched: Int32 = -1
-      var wantsWritable = false
-      var wantsReadable = true
-    }
-
     private static let doorbellTag: UInt64 = 0
     private static let watchedTag: UInt64 = 1
     private static let eventLimit = 4
@@ -62,8 +42,8 @@
       guarded.withLock { guarded in
         guard guarded.isOpen else { return }
         guarded.isOpen = false
-        if epoll >= 0 { closeDescriptor(epoll) }
-        if doorbell >= 0 { closeDescriptor(doorbell) }
+        if epoll >= 0 { GrapevinePlatform.close(epoll) }
+        if doorbell >= 0 { GrapevinePlatform.close(doorbell) }
       }
     }
 
@@ -141,7 +121,22 @@
       return epoll_ctl(epoll, operation, descriptor, &event) == 0 ? 0 : errno
     }
   }
-
-  /// The system's close, which a method of that name hides.
-  private func closeDescriptor(_ descriptor: Int32) { close(descriptor) }
 #endif
+
+// Shared with the poller of macOS.
+extension Poller {
+  /// The state of the watched descriptor.
+  struct Ready: Equatable {
+    var readable = false
+    var writable = false
+  }
+
+  /// State under a lock, so that no call uses a descriptor after it was closed, when its number may belong to
+  /// another file.
+  struct Guarded {
+    var isOpen = true
+    var watched: Int32 = -1
+    var wantsWritable = false
+    var wantsReadable = true
+  }
+}

@@ -5,16 +5,6 @@
 
   /// Watches descriptors for one thread.
   package final class ReadyQueue {
-    /// The state of a descriptor.
-    package struct Event {
-      /// The tag it was added with.
-      package var tag: UInt64
-      /// It has something to receive, an end, or an error.
-      package var readable: Bool
-      /// It accepts bytes, or has an error.
-      package var writable: Bool
-    }
-
     /// Readable while one of the watched is ready.
     package let descriptor: Int32
     private let events: UnsafeMutablePointer<kevent> = zeroed(eventLimit)

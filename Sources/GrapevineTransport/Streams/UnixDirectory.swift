@@ -19,8 +19,7 @@ struct UnixDirectory: Sendable {
   let isShared: Bool
   /// Whether users there cannot replace the sockets of others.
   let isSticky: Bool
-  private let device: UInt64
-  private let inode: UInt64
+  private let identity: FileIdentity
 
   /// Returns the socket of the node with a number.
   func socketPath(_ number: UInt16) -> String { Self.socketPath(path, number) }
@@ -77,16 +76,11 @@ struct UnixDirectory: Sendable {
     group = isOfGroup && status.st_gid != OverflowID.group ? status.st_gid : nil
     isShared = mode & 0o022 != 0
     isSticky = mode & mode_t(S_ISVTX) != 0
-    device = UInt64(truncatingIfNeeded: status.st_dev)
-    inode = UInt64(status.st_ino)
+    identity = FileIdentity(status)
   }
 
   /// Whether a path leads to this directory.
-  func isAt(_ other: String) -> Bool {
-    var status = stat()
-    return stat(other, &status) == 0 && UInt64(truncatingIfNeeded: status.st_dev) == device
-      && UInt64(status.st_ino) == inode
-  }
+  func isAt(_ other: String) -> Bool { FileIdentity(following: other) == identity }
 }
 
 extension UnixAddress {

@@ -87,14 +87,21 @@ package enum UnixRights {
 }
 
 /// Which file it is, however it is called.
-package struct FileIdentity: Equatable, Sendable {
-  private let device: UInt64
-  private let inode: UInt64
+package struct FileIdentity: Hashable, Sendable {
+  package let device: UInt64
+  package let inode: UInt64
 
   /// Identifies the file at a path, without following a link; nil when there is none.
   package init?(_ path: String) {
     var status = stat()
     guard lstat(path, &status) == 0 else { return nil }
+    self.init(status)
+  }
+
+  /// Identifies the file that a path leads to, also through a link; nil when there is none.
+  package init?(following path: String) {
+    var status = stat()
+    guard stat(path, &status) == 0 else { return nil }
     self.init(status)
   }
 
