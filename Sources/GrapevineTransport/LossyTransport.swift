@@ -6,25 +6,17 @@ import GrapevineCore
 package final class LossyTransport: DatagramTransport {
   private let inner: any DatagramTransport
   private let loss: Double
-  private var generator: Generator
+  private let cut: NetworkCut?
+  private var generator = Generator(seed: .random(in: 0 ... .max))
   private var kept: [Int] = []
-
-  /// The endpoints whose datagrams are dropped; nil when no partition is simulated.
-  package var cut: NetworkCut?
-
-  /// Datagrams dropped so far.
-  package private(set) var dropped = 0
 
   /// Wraps a transport.
   ///
   /// - Parameters:
   ///   - loss: The probability that an arriving datagram is dropped.
-  ///   - seed: Decides which; by default from the system's entropy.
-  package init(_ inner: any DatagramTransport, loss: Double, seed: UInt64? = nil) {
-    self.inner = inner
-    self.loss = loss
-    var entropy = SystemRandomNumberGenerator()
-    generator = Generator(seed: seed ?? entropy.next())
+  ///   - cut: The endpoints whose datagrams are dropped; nil when no partition is simulated.
+  package init(_ inner: any DatagramTransport, loss: Double, cut: NetworkCut?) {
+    (self.inner, self.loss, self.cut) = (inner, loss, cut)
     kept.reserveCapacity(TransportLimits.batch)
   }
 
@@ -53,7 +45,6 @@ package final class LossyTransport: DatagramTransport {
       for index in 0..<count where !deaf.contains(inner.source(index)) && !generator.chance(loss) {
         kept.append(index)
       }
-      dropped += count - kept.count
       if !kept.isEmpty { return kept.count }
     }
   }

@@ -85,20 +85,9 @@ package enum MessageEnvelope {
   ///
   /// - Returns: nil when `bytes` are no typed message: no tag, a tag cut short, or one that is not UTF-8.
   package static func split(_ bytes: [UInt8]) -> (tag: String, body: ArraySlice<UInt8>)? {
-    guard let start = bodyStart(of: bytes),
-      let tag = String(validating: bytes[1..<start], as: UTF8.self)
+    guard let length = bytes.first.map(Int.init), length > 0, bytes.count > length,
+      let tag = String(validating: bytes[1...length], as: UTF8.self)
     else { return nil }
-    return (tag, bytes[start...])
-  }
-
-  /// The body of a message that carries exactly `tag`; nil when `bytes` are anything else.
-  package static func body(of bytes: [UInt8], tagged tag: String) -> ArraySlice<UInt8>? {
-    guard let start = bodyStart(of: bytes), bytes[1..<start].elementsEqual(tag.utf8) else { return nil }
-    return bytes[start...]
-  }
-
-  private static func bodyStart(of bytes: [UInt8]) -> Int? {
-    guard let length = bytes.first, length > 0, bytes.count > Int(length) else { return nil }
-    return 1 + Int(length)
+    return (tag, bytes[(length + 1)...])
   }
 }

@@ -47,8 +47,6 @@ extension Actor where Self == GossipNode {
 public struct Members: Sendable {
   let node: GossipNode
 
-  init(node: GossipNode) { self.node = node }
-
   /// All known members, sorted by name or address. The list includes this node, and members that have failed
   /// or left but are still remembered.
   public var all: [Member] {

@@ -51,17 +51,11 @@ extension GossipNode {
 
 /// A handle to publish and subscribe to one topic. It holds a strong reference to the node.
 public struct Topic: Sendable {
-  private let node: GossipNode
+  fileprivate let node: GossipNode
   /// The name of the topic.
   public let name: String
   /// The ordering guarantee for messages that you publish through this handle.
   public let order: MessageOrder
-
-  init(node: GossipNode, name: String, order: MessageOrder) {
-    self.node = node
-    self.name = name
-    self.order = order
-  }
 
   /// Publishes bytes, text or a typed value to the topic; see `GossipNode.broadcast(_:topic:order:level:)`.
   public nonisolated(nonsending) func broadcast(_ content: some MessageContent) async throws {

@@ -15,10 +15,7 @@ package struct CountedBroadcast: Sendable {
 extension GossipNode.Configuration {
   /// Wraps a transport to inject the configured faults; returns it unchanged when there are none.
   func withFaults(_ transport: any DatagramTransport) -> any DatagramTransport {
-    guard injectedLoss > 0 || cut != nil else { return transport }
-    let faulty = LossyTransport(transport, loss: injectedLoss)
-    faulty.cut = cut
-    return faulty
+    injectedLoss > 0 || cut != nil ? LossyTransport(transport, loss: injectedLoss, cut: cut) : transport
   }
 }
 

@@ -28,8 +28,6 @@ private struct ConformanceCheck {
   let store: any StateStore
   private let role: String = "checks/\(UInt64.random(in: 0...UInt64.max))"
 
-  init(store: any StateStore) { self.store = store }
-
   private func require(_ holds: Bool, _ rule: String) throws(ConfigurationError) {
     guard holds else { throw ConfigurationError(description: "the store breaks its contract: \(rule)") }
   }

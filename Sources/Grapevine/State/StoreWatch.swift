@@ -27,8 +27,6 @@ package struct StoreWatch {
     while !watch.isOver { await watch.step() }
   }
 
-  private init(store: RoleStore, identity: UInt64) { (self.store, self.identity) = (store, identity) }
-
   private mutating func step() async {
     let epoch: UInt64 = role.epoch
     guard let poll = role.ownership.withLock({ $0.storePoll }), store.takeFailure() || poll.isAsked else {

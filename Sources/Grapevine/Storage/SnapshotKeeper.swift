@@ -44,7 +44,7 @@ final class SnapshotKeeper {
     if stored?.name != name { recalled.incarnation = 0 }
     self.recalled = recalled
     place = DirectoryPlace(directory)
-    writer = SnapshotWriter(place)
+    writer = SnapshotWriter(place) { directory, stored throws(FileFault) in try directory.write(stored) }
     taken = try TakenKeeper(directory, place, hadMembers: recovery != .none)
   }
 

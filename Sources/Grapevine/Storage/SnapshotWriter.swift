@@ -151,15 +151,6 @@ final class SnapshotWriter<Stored: Sendable>: Sendable {
   }
 }
 
-extension SnapshotWriter where Stored == StoredSnapshot {
-  /// Writes members.
-  convenience init(_ directory: SnapshotDirectory) { self.init(DirectoryPlace(directory)) }
-
-  convenience init(_ place: DirectoryPlace) {
-    self.init(place) { directory, stored throws(FileFault) in try directory.write(stored) }
-  }
-}
-
 /// A data directory that several writers share, one at a time.
 final class DirectoryPlace: Sendable {
   let path: String

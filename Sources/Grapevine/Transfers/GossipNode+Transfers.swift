@@ -20,13 +20,7 @@ public struct OutgoingTransfer: Sendable {
   /// The stream finishes when the transfer completes or is cancelled, or when the node leaves. If you fall
   /// far behind, the oldest updates are dropped.
   public let updates: AsyncStream<TransferUpdate>
-  private let node: GossipNode
-
-  init(id: TransferID, updates: AsyncStream<TransferUpdate>, node: GossipNode) {
-    self.id = id
-    self.updates = updates
-    self.node = node
-  }
+  fileprivate let node: GossipNode
 
   /// Cancels the transfer. Members that have received only part of the message discard it.
   ///

@@ -46,8 +46,6 @@ extension GossipNode {
 public struct Tuples: Sendable {
   let node: GossipNode
 
-  init(node: GossipNode) { self.node = node }
-
   /// Returns the tuple for a key from this node's copy of the map; nil if the key does not exist.
   public nonisolated(nonsending) func tuple(_ key: TupleKey) async -> Tuple? {
     await read { $0.tuple(at: key) }

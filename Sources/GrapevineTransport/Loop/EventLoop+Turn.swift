@@ -36,7 +36,6 @@ final class LoopState: @unchecked Sendable {
   }
 
   let name: String
-  let stackBytes: Int
   let poller: Poller
   let queue = Mutex(Queue())
   let owner = Atomic<UInt>(0)
@@ -44,9 +43,8 @@ final class LoopState: @unchecked Sendable {
   /// Held during each turn, and by a thread that stands in for the loop's.
   let working = Mutex<Void>(())
 
-  init(name: String, stackBytes: Int) throws(TransportError) {
+  init(name: String) throws(TransportError) {
     self.name = name
-    self.stackBytes = stackBytes
     poller = try Poller()
   }
 

@@ -52,18 +52,17 @@ package struct EventLoopWait: Equatable, Sendable {
 /// never hang.
 package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable {
   let state: LoopState
+  /// The jobs of a node's actor are shallow, and only the pages in use occupy memory.
+  private static let stackBytes: Int = 256 << 10
 
   /// Starts the thread.
   ///
-  /// - Parameters:
-  ///   - name: The thread's name for debuggers; the first 15 bytes count.
-  ///   - stackBytes: The thread's stack. Default: 256 KiB, of which only pages in use occupy memory; the jobs
-  ///     of a node's actor are shallow. Use more when code of unknown depth runs on the loop.
+  /// - Parameter name: The thread's name for debuggers; the first 15 bytes count.
   /// - Throws: `TransportError.system` when the process may have no more descriptors or threads.
-  package init(name: String = "grapevine", stackBytes: Int = 256 << 10) throws(TransportError) {
-    state = try LoopState(name: name, stackBytes: stackBytes)
+  package init(name: String = "grapevine") throws(TransportError) {
+    state = try LoopState(name: name)
     let thread = LoopThread(state: state, loop: self)
-    let error = startThread(name: name, stackBytes: stackBytes) { thread.run() }
+    let error = startThread(name: name, stackBytes: Self.stackBytes) { thread.run() }
     guard error == 0 else {
       state.poller.close()
       throw .system(call: "pthread_create", error: error)
@@ -73,12 +72,6 @@ package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable
   deinit {
     state.requestStop()
   }
-
-  /// The present on the clock that deadlines are measured by.
-  package var now: Instant { MonotonicClock.now() }
-
-  /// The present on the clock that deadlines are measured by.
-  package static func now() -> Instant { MonotonicClock.now() }
 
   /// Steps the client whenever the descriptor is readable; replaces a descriptor watched before.
   ///
@@ -146,7 +139,7 @@ package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable
     }
     guard mustStart else { return state.wake() }
     // The loop has ended: later jobs run on a thread of their own.
-    let error = startThread(name: state.name, stackBytes: state.stackBytes) { self.finish() }
+    let error = startThread(name: state.name, stackBytes: Self.stackBytes) { self.finish() }
     if error != 0 { finish() }
   }
 

@@ -21,16 +21,16 @@ package struct StreamConfiguration: Sendable {
   /// The size of one connection's receive buffer, in bytes.
   ///
   /// Default: 32 KiB, half a batch of datagrams of 1,200 bytes, so that one peer cannot fill it alone.
-  package var readBytes = 32 << 10
+  let readBytes = 32 << 10
   /// The timeout for establishing a connection.
   ///
   /// Default: 3 s. It survives a loss of the first packet, which Linux sends again after 1 and 3 s, and since
   /// version 6.5 two losses: it sends after 1, 2 and 3 s (ip-sysctl, `tcp_syn_linear_timeouts`).
-  package var connectTimeout = Duration.seconds(3)
+  let connectTimeout = Duration.seconds(3)
   /// The timeout for a peer's greeting.
   ///
   /// Default: 3 s, the same as `connectTimeout`.
-  package var helloTimeout = Duration.seconds(3)
+  let helloTimeout = Duration.seconds(3)
   /// The timeout after which a connection is closed when it makes no progress while bytes are queued, here or
   /// in the system.
   ///
@@ -44,7 +44,7 @@ package struct StreamConfiguration: Sendable {
   /// The timeout for a peer to close its side of a connection that ends.
   ///
   /// Default: 3 s, the same as `connectTimeout`.
-  package var closeTimeout = Duration.seconds(3)
+  let closeTimeout = Duration.seconds(3)
   /// The retry delay after a first failure to connect; it doubles with each further failure.
   ///
   /// Default: 100 ms. A process that restarts is met again soon.
@@ -52,7 +52,7 @@ package struct StreamConfiguration: Sendable {
   /// The longest retry delay.
   ///
   /// Default: 2 s, below the time after which a silent neighbour is declared failed.
-  package var longestBackOff = Duration.seconds(2)
+  let longestBackOff = Duration.seconds(2)
 
   /// Creates the configuration of the defaults.
   package init() {}
@@ -63,6 +63,4 @@ package struct StreamConfiguration: Sendable {
   var limit: Int { min(max(connectionLimit, 2), 4_096) }
   /// Room for a few of the longest frames at least.
   var queueRoom: Int { min(max(queueBytes, 8 << 10), 64 << 20) }
-  /// Room for a few of the longest frames at least.
-  var readRoom: Int { min(max(readBytes, 8 << 10), 4 << 20) }
 }

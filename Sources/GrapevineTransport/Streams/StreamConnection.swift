@@ -78,7 +78,7 @@ final class StreamConnection {
     lastActivity = now
     lastProgress = now
     output = ByteRing(capacity: configuration.queueRoom)
-    input = FixedTable(count: configuration.readRoom)
+    input = FixedTable(count: configuration.readBytes)
   }
 
   /// Whether datagrams may be put into its queue.

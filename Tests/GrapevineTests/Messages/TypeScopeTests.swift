@@ -44,7 +44,7 @@ struct TypeScopeTests {
     #expect(try readers(of: unhex("07 44656c65746564 a1 62 6964 01")) == [true, true, true, true])
     let bytes = try MessageEnvelope.encode(Cart.Deleted())
     #expect(bytes == unhex("07 44656c65746564 db 47565453 fe774cbc a1 62 6964 01"))
-    let body = try #require(MessageEnvelope.body(of: bytes, tagged: "Deleted"))
+    let body = try #require(MessageEnvelope.split(bytes)).body
     #expect(try BinaryCoding.decode(Cart.Deleted.self, from: body).id == 1)
     let colour = try #require(MessageEnvelope.split(MessageEnvelope.encode(Signal.Colour.red)))
     #expect(try BinaryCoding.decode(Signal.Colour.self, from: colour.body) == .red)

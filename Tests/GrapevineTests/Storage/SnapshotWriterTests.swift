@@ -15,7 +15,7 @@ struct SnapshotWriterTests {
 
   @Test("of many snapshots the last is on the disk when the writer has finished, and the directory is free")
   func order() async throws {
-    let writer = SnapshotWriter(try SnapshotDirectory(temporary.path))
+    let writer = try makeWriter(in: temporary.path)
     for count in 0..<200 { writer.submit(storedSnapshot(count)) }
     await writer.finish(storedSnapshot(300))
     #expect(try loaded() == storedSnapshot(300))
@@ -29,7 +29,7 @@ struct SnapshotWriterTests {
 
   @Test("a directory that was deleted is made anew with the next snapshot")
   func deleted() async throws {
-    let writer = SnapshotWriter(try SnapshotDirectory(temporary.path))
+    let writer = try makeWriter(in: temporary.path)
     writer.writeNow(storedSnapshot(1))
     try FileManager.default.removeItem(atPath: temporary.path)
     writer.writeNow(storedSnapshot(2))
@@ -42,7 +42,7 @@ struct SnapshotWriterTests {
 
   @Test("a snapshot written by the caller is ordered after all earlier ones")
   func now() async throws {
-    let writer = SnapshotWriter(try SnapshotDirectory(temporary.path))
+    let writer = try makeWriter(in: temporary.path)
     for round in 1...50 {
       writer.submit(storedSnapshot(round))
       writer.writeNow(storedSnapshot(round + 100))
@@ -121,5 +121,11 @@ struct SnapshotWriterTests {
     #expect(try SnapshotKeeper(directory: temporary.path, name: "own").recalled.incarnation == 7)
     let other = try SnapshotKeeper(directory: temporary.path, name: "other")
     #expect(other.recalled == MemberSnapshot(incarnation: 0, members: storedSnapshot(3).snapshot.members))
+  }
+}
+
+private func makeWriter(in path: String) throws -> SnapshotWriter<StoredSnapshot> {
+  SnapshotWriter(DirectoryPlace(try SnapshotDirectory(path))) { directory, stored throws(FileFault) in
+    try directory.write(stored)
   }
 }
