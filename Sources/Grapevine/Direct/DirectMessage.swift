@@ -1,6 +1,7 @@
 // Messages from one member to another, as applications read them.
 
 import GrapevineCore
+import GrapevineTransport
 
 /// The content of a direct message, a request or a reply: bytes, text or a typed value.
 public protocol DirectContent {
@@ -119,30 +120,21 @@ public struct DirectSequence<Element: Sendable>: AsyncSequence, Sendable {
   let mailbox: Mailbox<Element>
 
   /// Creates an iterator. From now on, the node queues elements for it.
-  public func makeAsyncIterator() -> Iterator { Iterator(reading: DirectReading(mailbox)) }
+  public func makeAsyncIterator() -> Iterator {
+    mailbox.addReader()
+    return Iterator(reading: Subscription(mailbox) { [mailbox] in mailbox.removeReader() })
+  }
 
   /// Waits for elements.
   public struct Iterator: AsyncIteratorProtocol {
-    fileprivate let reading: DirectReading<Element>
+    fileprivate let reading: Subscription<Mailbox<Element>>
 
     /// Returns the next element; nil when the node has left or the task is cancelled.
-    public mutating func next() async -> Element? { await reading.mailbox.next() }
+    public mutating func next() async -> Element? { await reading.queue.next() }
 
     /// Returns the next element; nil when the node has left or the task is cancelled.
     public mutating func next(isolation: isolated (any Actor)?) async -> Element? {
-      await reading.mailbox.next()
+      await reading.queue.next()
     }
   }
-}
-
-/// Registers a reader for its lifetime.
-private final class DirectReading<Element: Sendable>: Sendable {
-  let mailbox: Mailbox<Element>
-
-  init(_ mailbox: Mailbox<Element>) {
-    self.mailbox = mailbox
-    mailbox.addReader()
-  }
-
-  deinit { mailbox.removeReader() }
 }

@@ -1,6 +1,7 @@
 // Direct messages and questions of one type, decoded.
 
 import GrapevineCore
+import GrapevineTransport
 
 extension GossipNode {
   /// Returns the direct messages of one type, decoded. The sequence finishes when the node leaves.
@@ -67,14 +68,29 @@ public struct TypedQuestion<Value: GossipMessage>: Sendable {
 /// `GossipNode.questions`. The node skips values that cannot be decoded, and reports the notice
 /// `undecodable`.
 public struct TypedDirectSequence<Element: Sendable>: AsyncSequence, Sendable {
-  private let makeReader: @Sendable () -> any TypedReading<Element>
+  /// Waits for the next element. A reader claims its type as long as it lives.
+  fileprivate typealias Reader = @Sendable (isolated (any Actor)?) async -> Element?
+
+  private let makeReader: @Sendable () -> Reader
 
   fileprivate init<Raw: DirectContent & Sendable, Value: GossipMessage>(
     _ mailboxes: DirectMailboxes<Raw>, _: Value.Type, _ inbox: Inbox,
     sender: @escaping @Sendable (Raw) -> MemberID,
     wrap: @escaping @Sendable (Raw, Value) -> Element
   ) {
-    makeReader = { TypedReader(mailboxes, inbox, sender: sender, wrap: wrap) }
+    makeReader = {
+      let mailbox: Mailbox<Raw> = mailboxes.claim(TypeLabel.of(Value.self))
+      let claim: Subscription<Mailbox<Raw>> = Subscription(mailbox) { mailboxes.release(mailbox) }
+      return { (_: isolated (any Actor)?) in
+        while let raw = await claim.queue.next() {
+          let value: Value? = raw.payload.withUnsafeBytes {
+            inbox.decode(Value.self, tagged: $0, from: sender(raw))
+          }
+          if let value { return wrap(raw, value) }
+        }
+        return nil
+      }
+    }
   }
 
   /// Creates an iterator. From now on, the node queues elements of this type for it.
@@ -82,48 +98,12 @@ public struct TypedDirectSequence<Element: Sendable>: AsyncSequence, Sendable {
 
   /// Waits for elements, and decodes them in the caller's task.
   public struct Iterator: AsyncIteratorProtocol {
-    fileprivate let reader: any TypedReading<Element>
+    fileprivate let reader: Reader
 
     /// Returns the next element; nil when the node has left or the task is cancelled.
-    public mutating func next() async -> Element? { await reader.next() }
+    public mutating func next() async -> Element? { await reader(nil) }
 
     /// Returns the next element; nil when the node has left or the task is cancelled.
-    public mutating func next(isolation: isolated (any Actor)?) async -> Element? { await reader.next() }
-  }
-}
-
-private protocol TypedReading<Element>: AnyObject, Sendable {
-  associatedtype Element: Sendable
-  nonisolated(nonsending) func next() async -> Element?
-}
-
-/// Claims a type as long as it lives.
-private final class TypedReader<Raw: DirectContent & Sendable, Value: GossipMessage, Element: Sendable>:
-  TypedReading
-{
-  private let mailboxes: DirectMailboxes<Raw>
-  private let mailbox: Mailbox<Raw>
-  private let inbox: Inbox
-  private let sender: @Sendable (Raw) -> MemberID
-  private let wrap: @Sendable (Raw, Value) -> Element
-
-  init(
-    _ mailboxes: DirectMailboxes<Raw>, _ inbox: Inbox, sender: @escaping @Sendable (Raw) -> MemberID,
-    wrap: @escaping @Sendable (Raw, Value) -> Element
-  ) {
-    (self.mailboxes, self.inbox, self.sender, self.wrap) = (mailboxes, inbox, sender, wrap)
-    mailbox = mailboxes.claim(TypeLabel.of(Value.self))
-  }
-
-  deinit { mailboxes.release(mailbox) }
-
-  nonisolated(nonsending) func next() async -> Element? {
-    while let raw = await mailbox.next() {
-      if let value = raw.payload.withUnsafeBytes({ inbox.decode(Value.self, tagged: $0, from: sender(raw)) })
-      {
-        return wrap(raw, value)
-      }
-    }
-    return nil
+    public mutating func next(isolation: isolated (any Actor)?) async -> Element? { await reader(isolation) }
   }
 }

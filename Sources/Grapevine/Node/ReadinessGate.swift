@@ -12,17 +12,15 @@ final class ReadinessGate: @unchecked Sendable {
   var isEnabled: Bool = true
   private let ready: Atomic<Bool> = Atomic(false)
   private let member: Atomic<Bool> = Atomic(false)
-  private var waiters: [CheckedContinuation<Void, Never>] = []
+  fileprivate let changes: BackPressure = BackPressure()
 
   /// Whether a read need not wait. Any thread may ask.
   var isOpen: Bool { !isEnabled || ready.load(ordering: .acquiring) }
   /// Whether the node is connected or leaving. Any thread may ask.
   var isMember: Bool { member.load(ordering: .acquiring) }
 
-  func add(_ waiter: CheckedContinuation<Void, Never>) { waiters.append(waiter) }
-
   /// Lets every waiting task check its condition again.
-  func wake() { for waiter in exchange(&waiters, with: []) { waiter.resume() } }
+  func wake() { changes.open() }
 
   func didEnter(_ lifecycle: Lifecycle) {
     member.store(lifecycle == .connected || lifecycle == .leaving, ordering: .releasing)
@@ -43,15 +41,9 @@ extension GossipNode {
   /// Waits while a condition about the node's readiness holds, unless the node leaves or the task is cancelled.
   func waitForReadiness(while mustWait: @Sendable (NodeClient) -> Bool) async {
     while !Task.isCancelled, !client.hasLeft, mustWait(client) {
-      await withTaskCancellationHandler {
-        await withCheckedContinuation { client.readiness.add($0) }
-      } onCancel: {
-        Task { await self.wakeReadinessWaiters() }
-      }
+      await client.readiness.changes.wait(client.readiness.changes.epoch)
     }
   }
-
-  private func wakeReadinessWaiters() { client.readiness.wake() }
 
   /// Waits while the node is joining or fetching the tuples.
   ///

@@ -29,12 +29,6 @@ final class SnapshotWriter<Stored: Sendable>: Sendable {
     var newest: UInt64 = 0
     var record = SnapshotRecord()
     var waiters: [CheckedContinuation<Void, Never>] = []
-
-    /// Takes the waiting snapshot. Without one, the thread ends.
-    mutating func takePending() -> (number: UInt64, stored: Stored)? {
-      if pending == nil { isRunning = false }
-      return pending.take()
-    }
   }
 
   private let state = Mutex(State())
@@ -68,11 +62,8 @@ final class SnapshotWriter<Stored: Sendable>: Sendable {
     let error = startThread(name: "grapevine-disk", stackBytes: 256 << 10) { self.run() }
     guard error != 0 else { return }
     note("\(FileFault(call: "pthread_create", error: error))")
-    state.withLock { state in
-      state.pending = nil
-      state.isRunning = false
-    }
-    tellIdle()
+    // Drops the snapshot, so that the writer is idle again.
+    while takePending() != nil {}
   }
 
   /// Writes a last snapshot, if there is one; returns when that is done. Later calls only wait for that.
@@ -112,18 +103,12 @@ final class SnapshotWriter<Stored: Sendable>: Sendable {
 
   /// Returns the next snapshot. Without one, the thread must end, and tasks that wait for that resume.
   private func takePending() -> (number: UInt64, stored: Stored)? {
-    if let next = state.withLock({ $0.takePending() }) { return next }
-    tellIdle()
-    return nil
-  }
-
-  private func tellIdle() {
-    let waiters = state.withLock { state in
-      guard !state.isRunning else { return [CheckedContinuation<Void, Never>]() }
-      defer { state.waiters = [] }
-      return state.waiters
+    var waiters: [CheckedContinuation<Void, Never>] = []
+    defer { for waiter in waiters { waiter.resume() } }
+    return state.withLock { state in
+      if state.pending == nil { (state.isRunning, waiters, state.waiters) = (false, state.waiters, []) }
+      return state.pending.take()
     }
-    for waiter in waiters { waiter.resume() }
   }
 
   private func write(_ stored: Stored, number: UInt64) {

@@ -34,13 +34,13 @@ extension CallRouter {
     for peer in busyPeers {
       while let message = peer.short.popFirst() {
         guard send(message, to: peer, &node, now: now) else {
-          peer.short.prepend(message)
+          peer.short.putBack(message)
           break
         }
       }
       while let message = peer.long.popFirst() {
         guard send(message, to: peer, &node, now: now) else {
-          peer.long.prepend(message)
+          peer.long.putBack(message)
           break
         }
       }

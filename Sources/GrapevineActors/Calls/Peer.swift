@@ -12,27 +12,6 @@ enum QueuedMessage {
   case lost(UInt64)
 }
 
-/// A queue that removes its first element in constant time.
-struct MessageQueue {
-  /// The oldest messages, last first; and the newer ones.
-  private var front: [QueuedMessage] = []
-  private var back: [QueuedMessage] = []
-
-  var count: Int { front.count + back.count }
-
-  mutating func append(_ message: QueuedMessage) { back.append(message) }
-
-  mutating func prepend(_ message: QueuedMessage) { front.append(message) }
-
-  mutating func popFirst() -> QueuedMessage? {
-    if front.isEmpty {
-      swap(&front, &back)
-      front.reverse()
-    }
-    return front.popLast()
-  }
-}
-
 /// The state of one run of a member. The node's thread uses it.
 final class Peer {
   /// Replies that wait for one peer at most. Chosen here: several times the default of `callLimit`.
@@ -46,8 +25,8 @@ final class Peer {
   /// When an unknown run counts as gone.
   let unknownUntil: Instant
   /// Short and long messages wait apart, so that short ones do not wait for memory.
-  var short = MessageQueue()
-  var long = MessageQueue()
+  var short: FrontQueue<QueuedMessage> = FrontQueue()
+  var long: FrontQueue<QueuedMessage> = FrontQueue()
   /// Whether the peer is in the router's list of those with messages.
   var isBusy = false
   /// Whether it has refused a call because it is leaving.

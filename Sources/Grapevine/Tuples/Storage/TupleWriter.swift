@@ -256,11 +256,7 @@ extension TupleWriter {
       state.isClosed = true
       state.onTurn = nil
     }
-    let closers = state.withLock { state in
-      defer { state.closers = [] }
-      return state.closers
-    }
-    for closer in closers { closer.resume() }
+    state.withLock { exchange(&$0.closers, with: []) }.resumeAll()
   }
 }
 
