@@ -35,13 +35,10 @@ struct LocalCall: Equatable {
   }
 
   var bytes: [UInt8] {
-    var bytes = Self.head + [isAnswer ? 1 : 0, 0, UInt8(port >> 8), UInt8(port & 0xff)]
-    for number in [cluster, run] {
-      for shift in stride(from: 56, through: 0, by: -8) {
-        bytes.append(UInt8(number >> UInt64(shift) & 0xff))
-      }
-    }
-    return bytes
+    var writer = SnapshotBytes(bytes: Self.head + [isAnswer ? 1 : 0, 0])
+    writer.append(port)
+    for number in [cluster, run] { writer.append(number) }
+    return writer.bytes
   }
 
   /// The checksum of a cluster's name.

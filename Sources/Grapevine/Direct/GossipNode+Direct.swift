@@ -124,7 +124,9 @@ extension GossipNode {
 // Questions.
 extension GossipNode {
   /// Whether a request is unanswered and has not timed out.
-  package func isOpen(_ question: MemberQuestion) -> Bool { client.isOpen(question: question.call) }
+  package func isOpen(_ question: MemberQuestion) -> Bool {
+    client.driver.node.isOpen(question: question.call, now: MonotonicClock.now())
+  }
 
   /// The requests that other members send to this member. The sequence finishes when the node leaves.
   ///
@@ -161,10 +163,8 @@ extension GossipNode {
 
   /// Ends a question or a count of receipts from any thread, when its reader stops early.
   nonisolated var callEnder: @Sendable (UInt64) -> Void {
-    { [weak self] call in Task { [weak self] in await self?.endCall(call) } }
+    { [weak self] call in Task { [weak self] in await self?.runIsolated { $0.endCall(call) } } }
   }
-
-  private func endCall(_ call: UInt64) { client.endCall(call) }
 }
 
 // Receipts.

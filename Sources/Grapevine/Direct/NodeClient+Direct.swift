@@ -23,8 +23,6 @@ extension NodeClient {
     }
   }
 
-  func isOpen(question: UInt64) -> Bool { driver.node.isOpen(question: question, now: MonotonicClock.now()) }
-
   func answer(_ call: UInt64, with message: EncodedMessage, truncation: AnswerTruncation) throws(DirectError)
     -> Attempt<UInt64>
   {
@@ -75,21 +73,14 @@ extension NodeClient {
     _ message: EncodedMessage, order: MessageOrder, lifetime: Duration,
     onEnd: @escaping @Sendable (UInt64) -> Void
   ) throws -> Attempt<CountedBroadcast> {
-    guard driver.node.canCountReceipts(now: MonotonicClock.now()) else { return .mustWait(since: room.epoch) }
-    do throws(BroadcastError) {
-      let now = MonotonicClock.now()
+    try countReceipts(lifetime: lifetime, onEnd: onEnd) { () throws(BroadcastError) in
       updateLongReports()
-      let sequence: UInt64 = try message.bytes.withRawBytes { bytes throws(BroadcastError) in
+      return try message.bytes.withRawBytes { bytes throws(BroadcastError) in
         let handling: Outbox.Handling = Outbox.Handling(isTagged: message.isTagged, order: order)
-        let sequence: UInt64 = try driver.broadcast(bytes, handling, now: now)
+        let sequence: UInt64 = try driver.broadcast(bytes, handling, now: MonotonicClock.now())
         echo(bytes, handling, sequence: sequence)
         return sequence
       }
-      return .done(
-        CountedBroadcast(
-          sequence: sequence, counts: try counts(of: sequence, lifetime: lifetime, onEnd: onEnd)))
-    } catch .wouldBlock {
-      return .mustWait(since: room.epoch)
     }
   }
 
@@ -98,31 +89,30 @@ extension NodeClient {
     _ content: LargeContent, _ handling: LargeHandling, lifetime: Duration,
     onEnd: @escaping @Sendable (UInt64) -> Void
   ) throws -> Attempt<CountedBroadcast> {
-    guard driver.node.canCountReceipts(now: MonotonicClock.now()) else { return .mustWait(since: room.epoch) }
-    do throws(BroadcastError) {
+    try countReceipts(lifetime: lifetime, onEnd: onEnd) { () throws(BroadcastError) in
       let id = try driver.broadcast(large: content, handling)
       echo(content, handling, id: id)
-      return .done(
-        CountedBroadcast(
-          sequence: id.sequence, counts: try counts(of: id.sequence, lifetime: lifetime, onEnd: onEnd)))
-    } catch .wouldBlock {
-      return .mustWait(since: room.epoch)
+      return id.sequence
     }
   }
 
-  private func counts(
-    of sequence: UInt64, lifetime: Duration, onEnd: @escaping @Sendable (UInt64) -> Void
-  ) throws(BroadcastError) -> AsyncStream<Int> {
-    do throws(DirectError) {
-      let now = MonotonicClock.now()
-      let call = try driver.node.requestReceipts(for: sequence, lifetime: lifetime, now: now)
-      return directInbox.counts(of: call, until: now + lifetime.asNanoseconds) { onEnd(call) }
-    } catch {
+  /// Calls `broadcast`, which returns the number of its message, and counts the receipts for that message.
+  private func countReceipts(
+    lifetime: Duration, onEnd: @escaping @Sendable (UInt64) -> Void,
+    of broadcast: () throws(BroadcastError) -> UInt64
+  ) throws(BroadcastError) -> Attempt<CountedBroadcast> {
+    guard driver.node.canCountReceipts(now: MonotonicClock.now()) else { return .mustWait(since: room.epoch) }
+    let sequence: UInt64
+    do { sequence = try broadcast() } catch .wouldBlock { return .mustWait(since: room.epoch) }
+    let now: Instant = MonotonicClock.now()
+    guard let call = try? driver.node.requestReceipts(for: sequence, lifetime: lifetime, now: now) else {
       // The message is under way; its receipts cannot be counted, as without a list of members.
-      let (stream, continuation) = AsyncStream.makeStream(of: Int.self)
-      continuation.finish()
-      return stream
+      return .done(CountedBroadcast(sequence: sequence, counts: AsyncStream { $0.finish() }))
     }
+    let counts: AsyncStream<Int> = directInbox.counts(of: call, until: now + lifetime.asNanoseconds) {
+      onEnd(call)
+    }
+    return .done(CountedBroadcast(sequence: sequence, counts: counts))
   }
 
   /// Passes arrived messages and outcomes to their readers, and ends the questions that are answered or expired.

@@ -10,7 +10,7 @@ extension GossipNode {
   /// cluster.
   ///
   /// It stays the same across restarts, whereas `identity` identifies one process instance.
-  public var id: StableID? { ownMember?.id }
+  public var id: StableID? { client.driver.ownMember?.id }
 }
 
 extension Actor where Self == GossipNode {
@@ -47,15 +47,19 @@ extension Actor where Self == GossipNode {
 public struct Members: Sendable {
   let node: GossipNode
 
+  private var known: [Member] {
+    get async { await node.runIsolated { $0.driver.node.members } }
+  }
+
   /// All known members, sorted by name or address. The list includes this node, and members that have failed
   /// or left but are still remembered.
   public var all: [Member] {
-    get async { Member.sorted(await node.knownMembers) }
+    get async { Member.sorted(await known) }
   }
 
   /// The members that are alive or suspected, including this node, sorted by name or address.
   public var living: [Member] {
-    get async { Member.sorted(await node.knownMembers.filter(\.isLiving)) }
+    get async { Member.sorted(await known.filter(\.isLiving)) }
   }
 
   /// Returns the living members with a tag, sorted by name or address. The result can include this node.
@@ -63,14 +67,14 @@ public struct Members: Sendable {
   /// For example, `with(tag: "role", "web")` matches one value, and `with(tag: "role")` matches any value.
   public func with(tag: String, _ value: String? = nil) async -> [Member] {
     Member.sorted(
-      await node.knownMembers.filter { member in
+      await known.filter { member in
         guard member.isLiving, let found = member.tags[tag] else { return false }
         return value == nil || value == found
       })
   }
 
   /// Returns the member with this id; nil if the member is unknown.
-  public func member(_ id: StableID) async -> Member? { await node.knownMember(id) }
+  public func member(_ id: StableID) async -> Member? { await node.runIsolated { $0.driver.node.member(id) } }
 
   /// Returns the member that sent a broadcast; nil if it has since left, failed or restarted.
   ///
@@ -81,7 +85,9 @@ public struct Members: Sendable {
   /// Returns the member with this name or numeric `host:port` address; nil if no such member is known.
   ///
   /// If several members have used the address, this method returns the living member.
-  public func member(named text: String) async -> Member? { await node.knownMember(named: text) }
+  public func member(named text: String) async -> Member? {
+    await node.runIsolated { $0.driver.member(named: text) }
+  }
 
   /// Returns a label for the sender of a broadcast: its name, or its address if it has no name. For an
   /// unknown member, the label is the id in hexadecimal.
@@ -93,18 +99,18 @@ public struct Members: Sendable {
 
   /// The number of members in each status.
   public var counts: MemberCounts {
-    get async { await node.memberCounts }
+    get async { await node.runIsolated { $0.driver.node.memberCounts } }
   }
 
   /// This node's estimate of its own health, from 0 (healthy) to 8. This is Lifeguard's local health
   /// multiplier.
   public var localHealth: Int {
-    get async { await node.localHealth }
+    get async { await node.runIsolated { $0.driver.node.localHealth } }
   }
 
   /// This node's own entry in the member list; nil until the node knows its own address.
   public var own: Member? {
-    get async { await node.ownMember }
+    get async { await node.runIsolated { $0.driver.ownMember } }
   }
 
   /// Future membership changes, in order. To also receive the current members, use `watch()`.
@@ -115,12 +121,14 @@ public struct Members: Sendable {
 
   /// Returns the current members and all later changes. If you apply the changes to the snapshot, you arrive
   /// at the correct list even if you read slowly.
-  public func watch() async -> MemberWatch { await node.watchMembers() }
+  public func watch() async -> MemberWatch { await node.runIsolated { $0.watchMembers() } }
 
   /// The round-trip times that this node has measured to its neighbours, and to members that answered its
   /// probes.
   public var roundTrips: [StableID: Duration] {
-    get async { await node.roundTrips.mapValues { .nanoseconds(Int64(clamping: $0)) } }
+    get async {
+      await node.runIsolated { $0.driver.node.roundTrips }.mapValues { .nanoseconds(Int64(clamping: $0)) }
+    }
   }
 
   /// Removes a failed or departed member from the member lists of the whole cluster, for example after you
@@ -145,16 +153,4 @@ public struct Members: Sendable {
       if tags != before, let own = client.driver.node.ownMember { client.events.didUpdate(own: own) }
     }
   }
-}
-
-// On the node's thread.
-extension GossipNode {
-  fileprivate var knownMembers: [Member] { client.driver.node.members }
-  fileprivate var memberCounts: MemberCounts { client.driver.node.memberCounts }
-  fileprivate var localHealth: Int { client.driver.node.localHealth }
-  fileprivate var ownMember: Member? { client.driver.ownMember }
-  fileprivate var roundTrips: [StableID: Nanoseconds] { client.driver.node.roundTrips }
-  fileprivate func knownMember(_ id: StableID) -> Member? { client.driver.node.member(id) }
-  fileprivate func knownMember(named text: String) -> Member? { client.driver.member(named: text) }
-  fileprivate func watchMembers() -> MemberWatch { client.watchMembers() }
 }

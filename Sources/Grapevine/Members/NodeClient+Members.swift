@@ -4,9 +4,6 @@ import GrapevineCore
 import GrapevineTransport
 
 extension NodeClient {
-  /// The node's name; nil when its address stands for it.
-  var name: String? { driver.name }
-
   /// Returns the present members and all their later changes.
   func watchMembers() -> MemberWatch {
     // The present members include earlier changes. Reporting those now keeps them out of the new watch.

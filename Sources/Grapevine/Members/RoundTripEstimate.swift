@@ -21,22 +21,13 @@ extension Members {
   ///
   /// Returns nil if either member has no network coordinates, because it is new, or
   /// has disabled them.
-  public func roundTrip(to member: StableID) async -> RoundTripEstimate? { await node.estimate(to: member) }
+  public func roundTrip(to member: StableID) async -> RoundTripEstimate? {
+    await node.runIsolated { RoundTripEstimate($0.driver.node.roundTrip(to: member)) }
+  }
 
   /// Estimates the round-trip time between two members. The time from a member to itself is 0.
   public func roundTrip(from one: StableID, to other: StableID) async -> RoundTripEstimate? {
-    await node.estimate(from: one, to: other)
-  }
-}
-
-// On the node's thread.
-extension GossipNode {
-  fileprivate func estimate(to member: StableID) -> RoundTripEstimate? {
-    RoundTripEstimate(client.driver.node.roundTrip(to: member))
-  }
-
-  fileprivate func estimate(from one: StableID, to other: StableID) -> RoundTripEstimate? {
-    RoundTripEstimate(client.driver.node.roundTrip(from: one, to: other))
+    await node.runIsolated { RoundTripEstimate($0.driver.node.roundTrip(from: one, to: other)) }
   }
 }
 

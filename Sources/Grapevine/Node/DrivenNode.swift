@@ -272,7 +272,7 @@ public final class DrivenNode {
         onMessage?(record.origin, record.sequence, record.level, driver.effects.deliveries.payload(index))
       }
     }
-    if index > 0 { driver.removeDeliveries() }
+    if index > 0 { driver.effects.removeDeliveries() }
     let events = driver.takeEvents()
     if driver.node.lifecycle == .disconnected, events.contains(.lifecycle(.disconnected)),
       let last = driver.lastSnapshot()

@@ -13,7 +13,8 @@ extension GossipNode {
     return try await runIsolated(command)
   }
 
-  private func runIsolated<Done: Sendable, Failure: Error>(
+  /// Runs a command as a job of the node's actor, even if the caller is on the node's thread already.
+  func runIsolated<Done: Sendable, Failure: Error>(
     _ command: @Sendable (NodeClient) throws(Failure) -> Done
   ) throws(Failure) -> Done {
     try command(client)

@@ -332,7 +332,7 @@ extension GossipNode {
     let outcome = await withTaskCancellationHandler {
       await withCheckedContinuation { client.join(contacts, through: search, $0) }
     } onCancel: {
-      Task { await self.giveUpJoining() }
+      Task { await self.runIsolated { $0.giveUpJoining() } }
     }
     guard !outcome.isConnected else { return }
     if let holder = outcome.nameHolder { throw nameTaken(by: holder) }
@@ -345,10 +345,8 @@ extension GossipNode {
   }
 
   func nameTaken(by holder: Endpoint) -> JoinError {
-    .nameTaken(name: client.name ?? localEndpoint.text, by: holder.text)
+    .nameTaken(name: client.driver.name ?? localEndpoint.text, by: holder.text)
   }
-
-  private func giveUpJoining() { client.giveUpJoining() }
 
   /// Leaves the cluster gracefully.
   ///

@@ -40,7 +40,7 @@ extension NodeDriver {
   func publish(
     _ value: [UInt8], at key: TupleKey, lifetime: TupleLifetime, if condition: TupleCondition?
   ) throws(TupleError) -> TupleVersion {
-    try withBytes(of: key) { (key, now) throws(TupleError) -> TupleVersion in
+    try write(at: key) { (key, now) throws(TupleError) -> TupleVersion in
       try value.withUnsafeBufferPointer { value throws(TupleError) -> TupleVersion in
         try node.publish(
           UnsafeRawBufferPointer(value), at: key, lifetime: lifetime, if: condition, now: now, into: &effects)
@@ -52,7 +52,7 @@ extension NodeDriver {
   ///
   /// When the outbox is full, it is sent first.
   func removeTuple(_ key: TupleKey, if condition: TupleCondition?) throws(TupleError) -> TupleVersion? {
-    try withBytes(of: key) { (key, now) throws(TupleError) -> TupleVersion? in
+    try write(at: key) { (key, now) throws(TupleError) -> TupleVersion? in
       try node.removeTuple(at: key, if: condition, now: now, into: &effects)
     }
   }
@@ -61,17 +61,14 @@ extension NodeDriver {
   ///
   /// When the outbox is full, it is sent first.
   func merge(_ stored: StoredTuple) throws(TupleError) -> Bool {
-    let now = MonotonicClock.now()
-    do throws(TupleError) {
-      return try node.merge(stored, now: now, into: &effects)
-    } catch .wouldBlock where send(now: now) {
-      return try node.merge(stored, now: now, into: &effects)
+    try write(at: TupleKey(stored.tuple.key)) { _, now throws(TupleError) in
+      try node.merge(stored, now: now, into: &effects)
     }
   }
 
   /// Performs a write. If there is no room, sends and retries once.
-  private func withBytes<Version>(
-    of key: TupleKey, _ write: (UnsafeRawBufferPointer, Instant) throws(TupleError) -> Version
+  func write<Version>(
+    at key: TupleKey, _ write: (UnsafeRawBufferPointer, Instant) throws(TupleError) -> Version
   ) throws(TupleError) -> Version {
     let now = MonotonicClock.now()
     return try key.bytes.withUnsafeBufferPointer { bytes throws(TupleError) -> Version in

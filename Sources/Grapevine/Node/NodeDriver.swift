@@ -273,8 +273,6 @@ final class NodeDriver {
   /// Writes the kept messages to the data directory, after the record of `lastMessages`.
   func saveLog() { keeper?.taken.saveLog(of: node) }
 
-  func removeDeliveries() { effects.removeDeliveries() }
-
   /// Records the numbers of the delivered messages. Call it before the application sees them.
   func willHandOver() { keeper?.taken.willHandOver(effects.deliveries) }
 

@@ -89,29 +89,23 @@ enum SnapshotFormat {
     var reader = SnapshotReader(bytes: bytes.dropFirst(magic.count))
     let found: UInt16 = try reader.number()
     switch found {
-    case 1: return try decodeFirst(bytes)
-    case version: return try decodeSecond(bytes)
+    case 1: reader.bytes = try withoutChecksum(bytes)
+    case version: reader.bytes = bytes[...]
     default:
       throw SnapshotDamage(
         reason: "it is of format version \(found); this program reads up to version \(version)",
         newerVersion: found > version ? found : nil)
     }
+    return try reader.snapshot(hasChecksums: found == version)
   }
 
-  /// Reads version 1.
-  private static func decodeFirst(_ bytes: [UInt8]) throws(SnapshotDamage) -> StoredSnapshot {
-    let content = bytes.dropLast(8)
+  /// Verifies the checksum at the end of a file, and returns the bytes before it.
+  static func withoutChecksum(_ bytes: [UInt8]) throws(SnapshotDamage) -> ArraySlice<UInt8> {
     var trailer = SnapshotReader(bytes: bytes.suffix(8))
-    guard try trailer.number() == checksum(content) else {
+    guard try trailer.number() == checksum(bytes.dropLast(8)) else {
       throw SnapshotDamage(reason: "its checksum is wrong: it was cut short or changed")
     }
-    var reader = SnapshotReader(bytes: content)
-    return try reader.snapshot { reader throws(SnapshotDamage) in try reader.content() }
-  }
-
-  private static func decodeSecond(_ bytes: [UInt8]) throws(SnapshotDamage) -> StoredSnapshot {
-    var reader = SnapshotReader(bytes: bytes[...])
-    return try reader.snapshot(hasChecksum: true) { reader throws(SnapshotDamage) in try reader.record() }
+    return bytes.dropLast(8)
   }
 
   /// The intact parts of a damaged file: each record with a correct checksum, at any offset, and the head if its
@@ -214,12 +208,10 @@ struct SnapshotReader {
   }
 
   /// All of a snapshot; `record` reads one of its records.
-  mutating func snapshot(
-    hasChecksum: Bool = false, record: (inout Self) throws(SnapshotDamage) -> RememberedMember
-  ) throws(SnapshotDamage) -> StoredSnapshot {
-    let (head, count) = try head(hasChecksum: hasChecksum)
+  mutating func snapshot(hasChecksums: Bool) throws(SnapshotDamage) -> StoredSnapshot {
+    let (head, count) = try head(hasChecksum: hasChecksums)
     var stored = head
-    for _ in 0..<count { stored.snapshot.members.append(try record(&self)) }
+    for _ in 0..<count { stored.snapshot.members.append(try hasChecksums ? record() : content()) }
     guard bytes.isEmpty else {
       throw SnapshotDamage(reason: "it has \(bytes.count) bytes after its last record")
     }

@@ -87,12 +87,7 @@ enum TakenFormat {
       throw SnapshotDamage(
         reason: "it does not begin as a file of messages does", newerVersion: newerVersion(bytes))
     }
-    let content = bytes.dropLast(8)
-    var trailer = SnapshotReader(bytes: bytes.suffix(8))
-    guard try trailer.number() == SnapshotFormat.checksum(content) else {
-      throw SnapshotDamage(reason: "its checksum is wrong: it was cut short or changed")
-    }
-    var reader = SnapshotReader(bytes: content.dropFirst(magic.count))
+    var reader = SnapshotReader(bytes: try SnapshotFormat.withoutChecksum(bytes).dropFirst(magic.count))
     let isComplete: UInt8 = try reader.number()
     var stored = StoredMessages(
       isComplete: isComplete == 1, writtenAt: try reader.number(),

@@ -1,5 +1,7 @@
 // The names of tuples: any bytes, though mostly text.
 
+import GrapevineCore
+
 /// The key of a tuple: up to 255 bytes, usually text such as `service/web`.
 ///
 /// Keys are compared and sorted by their bytes. Text is encoded as UTF-8, without Unicode normalisation.
@@ -28,13 +30,7 @@ public struct TupleKey: Hashable, Comparable, Sendable, ExpressibleByStringInter
   }
 
   /// The text, or else `0x` and the bytes in hexadecimal.
-  public var description: String {
-    if let text { return text }
-    let digits = Array("0123456789abcdef".utf8)
-    var result = Array("0x".utf8)
-    for byte in bytes { result += [digits[Int(byte >> 4)], digits[Int(byte & 15)]] }
-    return String(decoding: result, as: UTF8.self)
-  }
+  public var description: String { text ?? "0x" + Hexadecimal.text(bytes) }
 
   /// Whether the key begins with the bytes of `prefix`.
   public func hasPrefix(_ prefix: TupleKey) -> Bool { bytes.starts(with: prefix.bytes) }

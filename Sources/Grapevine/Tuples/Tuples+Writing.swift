@@ -206,10 +206,4 @@ extension GossipNode {
   package func observeTuples(_ observer: @escaping @Sendable (TupleKey, _ read: () -> Tuple?) -> Void) {
     client.tupleObserver = observer
   }
-
-  var tupleRemovals: TupleRemovals? { client.driver.node.removals }
-
-  func watchTuples(_ scope: TupleScope, renewals: Bool) -> TupleWatch {
-    client.watchTuples(scope, renewals: renewals)
-  }
 }

@@ -80,7 +80,7 @@ public struct Tuples: Sendable {
 
   /// The removals that this node still remembers; nil if there are none. They count towards the limits of the
   /// map.
-  public var removals: TupleRemovals? { get async { await node.tupleRemovals } }
+  public var removals: TupleRemovals? { get async { await node.runIsolated { $0.driver.node.removals } } }
 
   /// Returns a consistent snapshot of this node's records for a backup, including tombstones, in the form
   /// that a store persists.
@@ -117,7 +117,7 @@ public struct Tuples: Sendable {
   ///   - scope: The keys to watch.
   ///   - renewals: Whether to report writes that leave the value unchanged.
   public func watch(_ scope: TupleScope = .everything, renewals: Bool = false) async -> TupleWatch {
-    await node.watchTuples(scope, renewals: renewals)
+    await node.runIsolated { $0.watchTuples(scope, renewals: renewals) }
   }
 
   /// Future changes to tuples, as `watch(_:renewals:)` reports them after `upToDate`.

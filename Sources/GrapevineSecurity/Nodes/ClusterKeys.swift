@@ -164,15 +164,11 @@ public final class ClusterKeys: DatagramLayer {
   /// - Throws: As `KeyFile.read`, or `keyRetired`; then nothing changed.
   package func reload() throws(SecurityError) {
     guard let file else { return }
-    try changing.withLock { _ throws(SecurityError) in
+    try replaceKeyring { () throws(SecurityError) in
       var keyring = try KeyFile.read(file)
       try keyring.succeed(presentKeyring(), from: file)
-      var read: Keyring? = consume keyring
-      state.withLock { state in
-        if let keyring = read.take() { state.keyring = keyring }
-      }
+      return keyring
     }
-    generation.add(1, ordering: .releasing)
   }
 
   /// Reads the file, and returns how it differs from the present keys; nil when it has the same, or there is none.
@@ -197,11 +193,17 @@ public final class ClusterKeys: DatagramLayer {
   private func change(
     _ body: (inout Keyring) throws(SecurityError) -> Void
   ) throws(SecurityError) {
-    try changing.withLock { _ throws(SecurityError) in
-      var keyring = try state.withLock { state throws(SecurityError) in try state.keyring.copy() }
+    try replaceKeyring { () throws(SecurityError) in
+      var keyring = try presentKeyring()
       try body(&keyring)
       if let file { try KeyFile.write(keyring, to: file) }
-      var changed: Keyring? = consume keyring
+      return keyring
+    }
+  }
+
+  private func replaceKeyring(with make: () throws(SecurityError) -> Keyring) throws(SecurityError) {
+    try changing.withLock { _ throws(SecurityError) in
+      var changed: Keyring? = try make()
       state.withLock { state in
         if let keyring = changed.take() { state.keyring = keyring }
       }
