@@ -81,13 +81,9 @@ extension Agent {
     let (link, process) = try await page.start()
     // Other users can often read a log, so the token is only shown on a terminal.
     guard options.isJSON else { return log.write(.info, link.sentence(showsToken: isatty(2) == 1)) }
-    write { output in
-      output.object { object in
-        object.field("event", "page")
-        object.field("url", link.url)
-        object.field("process", process)
-        object.moment()
-      }
+    write(event: "page") { object in
+      object.field("url", link.url)
+      object.field("process", process)
     }
   }
 

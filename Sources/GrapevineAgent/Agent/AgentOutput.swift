@@ -164,6 +164,8 @@ extension Agent {
     Task { flush() }
   }
 
+  func write(event name: String, _ fields: (inout JSONWriter) -> Void) { write { $0.event(name, fields) } }
+
   func flush() {
     isFlushPlanned = false
     guard !output.bytes.isEmpty else { return }
@@ -181,13 +183,9 @@ extension Agent {
   private func complain(ofOutput text: String) {
     log.complain(text)
     guard options.isJSON, !Standard.isOutputLost else { return }
-    write { output in
-      output.object { object in
-        object.field("event", "notice")
-        object.field("kind", "linesDropped")
-        object.field("text", text)
-        object.moment()
-      }
+    write(event: "notice") { object in
+      object.field("kind", "linesDropped")
+      object.field("text", text)
     }
   }
 }

@@ -93,12 +93,8 @@ extension Agent {
       let sealing = keys?.sealing.map { "; key \($0) encrypts traffic" } ?? ""
       return log.write(.info, "reloaded; \(names)\(sealing)")
     }
-    write { output in
-      output.object { object in
-        object.field("event", "reloaded")
-        object.field("changed", list: changed)
-        object.moment()
-      }
+    write(event: "reloaded") { object in
+      object.field("changed", list: changed)
     }
   }
 

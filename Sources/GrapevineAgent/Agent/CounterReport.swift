@@ -37,7 +37,7 @@ extension Report {
   }
 
   /// Writes every stored number of a structure under its name.
-  private static func fields(of counters: Any, _ object: inout JSONWriter) {
+  static func fields(of counters: Any, _ object: inout JSONWriter) {
     for case (let name?, let value) in Mirror(reflecting: counters).children {
       if let number = value as? UInt64 { object.field(.escaping(name), number) }
       if let number = value as? Int { object.field(.escaping(name), number) }

@@ -8,14 +8,12 @@ import GrapevineTransport
 extension Notice {
   /// Writes it as an event for programs.
   func write(to output: inout JSONWriter) {
-    output.object { object in
-      object.field("event", "notice")
+    output.event("notice") { object in
       object.field("kind", "\(kind)")
       if let member { object.field("member", member.description) }
       if let name { object.field("name", name) }
       if let amount { object.field("seconds", amount.components.seconds) }
       object.field("text", description)
-      object.moment()
     }
   }
 }

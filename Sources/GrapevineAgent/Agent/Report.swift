@@ -12,18 +12,15 @@ enum Report {
     _ node: GossipNode, control: String?, _ isJSON: Bool, _ output: inout JSONWriter
   ) {
     guard isJSON else { return output.line("listening on \(node.localEndpoint.text)") }
-    output.object {
-      $0.field("event", "listening")
+    output.event("listening") {
       $0.field("address", node.localEndpoint.text)
       $0.field("member", node.identity.description)
       if let control { $0.field("control", control) }
-      $0.moment()
     }
   }
 
   static func snapshot(_ recovery: SnapshotRecovery, _ output: inout JSONWriter) {
-    output.object { object in
-      object.field("event", "snapshot")
+    output.event("snapshot") { object in
       switch recovery {
       case .none: object.field("outcome", "none")
       case .loaded(let members):
@@ -34,7 +31,6 @@ enum Report {
         object.field("reason", reason)
         object.field("setAside", setAside)
       }
-      object.moment()
     }
   }
 
@@ -44,8 +40,7 @@ enum Report {
     _ recovery: TupleRecovery, _ findings: TupleStoreFindings, count: Int, _ output: inout JSONWriter
   ) {
     for key in findings.damagedKeys { output.object { TupleReport.damaged(key, &$0) } }
-    output.object { object in
-      object.field("event", "tuples")
+    output.event("tuples") { object in
       switch recovery {
       // Where all records are damaged there were some.
       case .none: object.field("outcome", findings.damaged > 0 ? "loaded" : "none")
@@ -62,7 +57,6 @@ enum Report {
       }
       if findings.damaged > 0 { object.field("damaged", findings.damaged) }
       if let version = findings.upgradedFrom { object.field("upgradedFrom", version) }
-      object.moment()
     }
   }
 
@@ -88,8 +82,7 @@ enum Report {
       let start = "\(message.sender.description.prefix(8))  \(topic)\(mark)"
       return message.payload.withUnsafeBytes { output.line(start, payload: $0) }
     }
-    output.object { object in
-      object.field("event", "delivery")
+    output.event("delivery") { object in
       object.field("sender", message.sender.description)
       object.field("sequence", message.sequence)
       if let topic = message.topic { object.field("topic", topic) }
@@ -98,7 +91,6 @@ enum Report {
       if message.isHistory { object.field("history", true) }
       if message.mayBeRepeated { object.field("repeated", true) }
       message.payload.withUnsafeBytes { object.field("payload", payload: $0) }
-      object.moment()
     }
   }
 
@@ -110,11 +102,9 @@ enum Report {
         sender.map { "\($0) (to this member): " } ?? "\(message.run.description.prefix(8))  direct  "
       return message.payload.withUnsafeBytes { output.line(start, payload: $0) }
     }
-    output.object { object in
-      object.field("event", "direct")
+    output.event("direct") { object in
       object.field("sender", message.run.description)
       message.payload.withUnsafeBytes { object.field("payload", payload: $0) }
-      object.moment()
     }
   }
 
@@ -122,24 +112,20 @@ enum Report {
   static func broadcast(
     _ line: [UInt8], isLarge: Bool = false, sequence: UInt64, at: UInt64, _ output: inout JSONWriter
   ) {
-    output.object { object in
-      object.field("event", "broadcast")
+    output.event("broadcast", at: at) { object in
       object.field("sequence", sequence)
       if isLarge {
         object.field("length", line.count)
       } else {
         line.withUnsafeBytes { object.field("text", payload: $0) }
       }
-      object.moment(at)
     }
   }
 
   static func refused(bytes: Int, limit: Int, _ output: inout JSONWriter) {
-    output.object {
-      $0.field("event", "rejected")
+    output.event("rejected") {
       $0.field("length", bytes)
       $0.field("limit", limit)
-      $0.moment()
     }
   }
 

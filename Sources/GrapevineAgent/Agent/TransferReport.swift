@@ -27,13 +27,11 @@ struct TransferReport {
   private var state: String { failure == nil ? "cancelled" : "failed" }
 
   func write(to output: inout JSONWriter) {
-    output.object { object in
-      object.field("event", "transfer")
+    output.event("transfer") { object in
       object.field("state", state)
       object.field("sender", id.origin.description)
       object.field("sequence", id.sequence)
       if let failure { object.field("reason", "\(failure)") }
-      object.moment()
     }
   }
 }

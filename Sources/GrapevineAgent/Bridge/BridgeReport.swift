@@ -14,7 +14,7 @@ enum BridgeReport {
       note = "connected to \(side) as \(address.text)\n"
       return
     }
-    object("connected", &output) {
+    output.dialectEvent("connected") {
       $0.field("side", side)
       $0.field("address", address.text)
     }
@@ -27,7 +27,7 @@ enum BridgeReport {
         let origin = message.origin.isEmpty ? "" : Terminal.printable(message.origin) + "  "
         return output.line("\(source) -> \(target)  \(origin)\(Terminal.printable(text(message)))")
       }
-      object("carried", &output) { describe(message, source, target, &$0) }
+      output.dialectEvent("carried") { describe(message, source, target, &$0) }
     case .refused(let message, let source, let target, let reason):
       guard isJSON else {
         note =
@@ -35,7 +35,7 @@ enum BridgeReport {
           + "of \(Terminal.printable(message.origin))\n"
         return
       }
-      object("refused", &output) {
+      output.dialectEvent("refused") {
         describe(message, source, target, &$0)
         $0.field("reason", reason)
       }
@@ -44,14 +44,14 @@ enum BridgeReport {
         note = "carries messages from now on\n"
         return
       }
-      object("carries", &output) { _ in }
+      output.dialectEvent("carries") { _ in }
     case .duty(let side, let isOurs):
       guard isJSON else {
         note =
           isOurs ? "carries for \(side) from now on\n" : "leaves \(side) to another bridge and stands by\n"
         return
       }
-      object("duty", &output) {
+      output.dialectEvent("duty") {
         $0.field("side", side)
         $0.field("isOurs", isOurs)
       }
@@ -68,22 +68,12 @@ enum BridgeReport {
         + "\(traffic.left) left to other bridges\n"
       return
     }
-    object("traffic", &output) {
+    output.dialectEvent("traffic") {
       $0.field("side", side)
       $0.field("taken", traffic.taken)
       $0.field("given", traffic.given)
       $0.field("refused", traffic.refused)
       $0.field("left", traffic.left)
-    }
-  }
-
-  private static func object(
-    _ event: String, _ output: inout JSONWriter, _ body: (inout JSONWriter) -> Void
-  ) {
-    output.object {
-      $0.field("event", event)
-      body(&$0)
-      $0.field("at", MonotonicClock.now().nanoseconds)
     }
   }
 

@@ -108,13 +108,10 @@ extension ControlRequest {
           object.field("links", json: member.links.json)
         }
       }
-      try await answer.post { writer in
-        writer.object { object in
-          object.field("end", true)
-          object.field("asked", state.members.count + state.silent.count)
-          object.field("silent", list: state.silent.map(\.description))
-          object.field("time", state.time)
-        }
+      try await answer.postEnd { object in
+        object.field("asked", state.members.count + state.silent.count)
+        object.field("silent", list: state.silent.map(\.description))
+        object.field("time", state.time)
       }
     }
   }

@@ -117,14 +117,11 @@ extension ControlRequest {
       var outcome = try await SharedKeys(keys: keys, node: node).carryOut(change, isForced: isForced)
       outcome.away = await node.members.all.filter { !$0.isLiving }
       try await answer.list(outcome.members) { member, writer in writer.object { member.write(to: &$0) } }
-      try await answer.post { writer in
-        writer.object { object in
-          object.field("end", true)
-          object.field("done", outcome.isDone)
-          object.field("members", outcome.members.count)
-          object.field("missing", list: outcome.missing.map { $0.member.label })
-          object.field("away", list: outcome.away.map(\.label))
-        }
+      try await answer.postEnd { object in
+        object.field("done", outcome.isDone)
+        object.field("members", outcome.members.count)
+        object.field("missing", list: outcome.missing.map { $0.member.label })
+        object.field("away", list: outcome.away.map(\.label))
       }
     }
   }

@@ -127,4 +127,14 @@ struct ControlAnswer: Sendable {
     body(&writer)
     try await server.post(writer.bytes, to: client)
   }
+
+  /// Sends the last line of a response, with the given fields; see `post`.
+  nonisolated(nonsending) func postEnd(_ fields: (inout JSONWriter) -> Void) async throws {
+    try await post { writer in
+      writer.object { object in
+        object.field("end", true)
+        fields(&object)
+      }
+    }
+  }
 }

@@ -15,7 +15,7 @@ extension ControlRequest {
   static func deaf(_ cut: NetworkCut) -> ControlRequest {
     ControlRequest(name: "deaf", usage: "deaf [ADDRESS]...") { words, answer in
       cut.endpoints = Set(try words.map { try Endpoint($0) })
-      try await answer.post { $0.object { $0.field("end", true) } }
+      try await answer.postEnd { _ in }
     }
   }
 }

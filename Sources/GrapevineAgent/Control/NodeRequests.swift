@@ -46,17 +46,14 @@ extension ControlRequest {
       let problem: TupleError? = await node.clockFailure
       let (health, lifecycle) = (await node.members.localHealth, await status.lifecycle(of: node))
       let (isReady, progress, isCutOff) = (await node.isReady, await node.tupleProgress, await node.isCutOff)
-      try await answer.post { writer in
-        writer.object { object in
-          object.field("end", true)
-          object.field("member", node.identity.description)
-          object.field("lifecycle", "\(lifecycle)")
-          object.field("ready", isReady)
-          object.field("cutOff", isCutOff)
-          object.field(of: progress)
-          object.field("localHealth", health)
-          if let problem { object.field("problem", "\(problem)") }
-        }
+      try await answer.postEnd { object in
+        object.field("member", node.identity.description)
+        object.field("lifecycle", "\(lifecycle)")
+        object.field("ready", isReady)
+        object.field("cutOff", isCutOff)
+        object.field(of: progress)
+        object.field("localHealth", health)
+        if let problem { object.field("problem", "\(problem)") }
       }
     }
   }

@@ -8,23 +8,17 @@ import GrapevineTransport
 
 /// The lines of its output.
 enum DialectReport {
-  private static var now: UInt64 { MonotonicClock.now().nanoseconds }
-
   static func listening(_ endpoint: Endpoint, _ options: DialectOptions, _ output: inout JSONWriter) {
     guard options.isJSON else { return output.line("listening on \(endpoint.text) for \(options.dialect)") }
-    output.object {
-      $0.field("event", "listening")
+    output.dialectEvent("listening") {
       $0.field("address", endpoint.text)
       $0.field("dialect", options.dialect)
-      $0.field("at", now)
     }
   }
 
   static func lifecycle(_ state: Lifecycle, _ output: inout JSONWriter) {
-    output.object {
-      $0.field("event", "lifecycle")
+    output.dialectEvent("lifecycle") {
       $0.field("state", "\(state)")
-      $0.field("at", now)
     }
   }
 
@@ -34,40 +28,21 @@ enum DialectReport {
       let origin = message.origin.isEmpty ? "" : Terminal.printable(name) + "  "
       return output.line(origin + Terminal.printable(message.text))
     }
-    output.object { object in
-      object.field("event", "delivery")
+    output.dialectEvent("delivery") { object in
       object.field("origin", name)
       object.field("sequence", message.sequence)
       message.payload.withUnsafeBytes { object.field("payload", payload: $0) }
-      object.field("at", now)
     }
   }
 
   static func rejected(_ reason: String, _ output: inout JSONWriter) {
-    output.object {
-      $0.field("event", "rejected")
+    output.dialectEvent("rejected") {
       $0.field("reason", reason)
-      $0.field("at", now)
     }
   }
 
   static func counters(_ counters: DialectCounters, _ output: inout JSONWriter) {
-    output.object {
-      $0.field("event", "counters")
-      $0.field("broadcasts", counters.broadcasts)
-      $0.field("deliveries", counters.deliveries)
-      $0.field("duplicates", counters.duplicates)
-      $0.field("datagramsSent", counters.datagramsSent)
-      $0.field("copiesSent", counters.copiesSent)
-      $0.field("repeats", counters.repeats)
-      $0.field("datagramsReceived", counters.datagramsReceived)
-      $0.field("droppedMalformed", counters.droppedMalformed)
-      $0.field("droppedUnexpected", counters.droppedUnexpected)
-      $0.field("droppedOversized", counters.droppedOversized)
-      $0.field("droppedExcess", counters.droppedExcess)
-      $0.field("membersLost", counters.membersLost)
-      $0.field("at", now)
-    }
+    output.dialectEvent("counters") { Report.fields(of: counters, &$0) }
   }
 
   /// Returns the error as a sentence with a remedy.
@@ -82,6 +57,17 @@ enum DialectReport {
       "none of \(options.contacts.joined(separator: ", ")) answered: is a node of \(options.dialect) there?"
         + (options.exitsAtEnd ? " Nothing was sent" : "")
     default: "\(error)"
+    }
+  }
+}
+
+extension JSONWriter {
+  /// Writes an event of a dialect's peer or of a bridge. Its time is only that of the monotonic clock.
+  mutating func dialectEvent(_ name: String, _ fields: (inout JSONWriter) -> Void) {
+    object {
+      $0.field("event", name)
+      fields(&$0)
+      $0.field("at", MonotonicClock.now().nanoseconds)
     }
   }
 }

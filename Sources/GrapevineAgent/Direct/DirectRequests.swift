@@ -22,11 +22,8 @@ extension ControlRequest {
         let member = try await member(words.members[0], of: node)
         try await reporting {
           try await node.send(call.value, to: member.id)
-          try await answer.post { writer in
-            writer.object { object in
-              object.field("end", true)
-              MemberReport.names(of: member, &object)
-            }
+          try await answer.postEnd { object in
+            MemberReport.names(of: member, &object)
           }
         }
       })
@@ -54,7 +51,7 @@ extension ControlRequest {
             } else {
               try await node.broadcast(call.value, topic: words.topic, order: order)
             }
-            return try await answer.post { $0.object { $0.field("end", true) } }
+            return try await answer.postEnd { _ in }
           }
           try await count(call.value, order: order, for: time, node, answer)
         }
@@ -73,13 +70,10 @@ extension ControlRequest {
     let missing = last < others ? try await node.members(receivers, without: broadcast.sequence) : []
     // Receipts may be lost with the members that forwarded them, so members were also asked directly.
     last = max(last, others - missing.count)
-    try await answer.post { writer in
-      writer.object { object in
-        object.field("end", true)
-        object.field("count", last)
-        object.field("members", others)
-        if !missing.isEmpty { object.field("missing", list: missing.map(\.label)) }
-      }
+    try await answer.postEnd { object in
+      object.field("count", last)
+      object.field("members", others)
+      if !missing.isEmpty { object.field("missing", list: missing.map(\.label)) }
     }
   }
 

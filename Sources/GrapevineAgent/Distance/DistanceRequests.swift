@@ -18,15 +18,12 @@ extension ControlRequest {
       let to = try await member(words.last, of: node)
       let distance = await Distance(from: from, to: to, of: node)
       if let reason = distance.reason { throw ControlFailure(reason, reason: "noCoordinate") }
-      try await answer.post { writer in
-        writer.object { object in
-          object.field("end", true)
-          object.field("from", from.label)
-          object.field("to", to.label)
-          let gone = [from, to].filter { !$0.isLiving }.map { "\($0.label) has \($0.status)" }
-          if !gone.isEmpty { object.field("gone", list: gone) }
-          distance.write(to: &object)
-        }
+      try await answer.postEnd { object in
+        object.field("from", from.label)
+        object.field("to", to.label)
+        let gone = [from, to].filter { !$0.isLiving }.map { "\($0.label) has \($0.status)" }
+        if !gone.isEmpty { object.field("gone", list: gone) }
+        distance.write(to: &object)
       }
     }
   }

@@ -29,17 +29,14 @@ extension ControlRequest {
       try await answer.list(state.neighbours) { neighbour, writer in
         writer.object { neighbour.write(to: &$0) }
       }
-      try await answer.post { writer in
-        writer.object { object in
-          object.field("end", true)
-          state.write(to: &object)
-          if let problem { object.field("problem", "\(problem)") }
-          object.field("unappliedKeys", handlers.unappliedCount)
-          object.field("reloads", reloads.succeeded.load(ordering: .acquiring))
-          object.field("failedReloads", reloads.failed.load(ordering: .acquiring))
-          if let url = status.pageURL() { object.field("page", url) }
-          redis?.writeState(to: &object)
-        }
+      try await answer.postEnd { object in
+        state.write(to: &object)
+        if let problem { object.field("problem", "\(problem)") }
+        object.field("unappliedKeys", handlers.unappliedCount)
+        object.field("reloads", reloads.succeeded.load(ordering: .acquiring))
+        object.field("failedReloads", reloads.failed.load(ordering: .acquiring))
+        if let url = status.pageURL() { object.field("page", url) }
+        redis?.writeState(to: &object)
       }
     }
   }
@@ -52,13 +49,10 @@ extension ControlRequest {
       await node.flushBroadcasts()
       let statistics = await node.statistics
       let redis: AgentRedis.Report? = await server?.report
-      try await answer.post { writer in
-        writer.object { object in
-          object.field("end", true)
-          object.field("messagesSent", listeners.sentCount)
-          Report.fields(of: statistics, &object)
-          redis?.writeCounters(to: &object)
-        }
+      try await answer.postEnd { object in
+        object.field("messagesSent", listeners.sentCount)
+        Report.fields(of: statistics, &object)
+        redis?.writeCounters(to: &object)
       }
     }
   }

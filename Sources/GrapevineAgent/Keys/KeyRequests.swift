@@ -21,12 +21,9 @@ extension ControlRequest {
         }
       }.get()
       let warning: String? = await blocking("grapevine-keys") { keys.fileWarning }
-      try await answer.post { writer in
-        writer.object { object in
-          object.field("end", true)
-          state.write(to: &object)
-          if let warning { object.field("warning", warning) }
-        }
+      try await answer.postEnd { object in
+        state.write(to: &object)
+        if let warning { object.field("warning", warning) }
       }
     }
   }

@@ -46,11 +46,9 @@ extension ControlRequest {
   }
 
   private static func line(_ level: LogLevel, _ text: String, _ writer: inout JSONWriter) {
-    writer.object { object in
-      object.field("event", "log")
+    writer.event("log") { object in
       object.field("level", "\(level)")
       object.field("text", text)
-      object.moment()
     }
   }
 }

@@ -64,10 +64,8 @@ final class ListenLines: @unchecked Sendable {
   private nonisolated(nonsending) func write(_ step: BacklogCursor.Step, _ writer: inout JSONWriter) async {
     switch step {
     case .missed(let count):
-      writer.object { object in
-        object.field("event", "missed")
+      writer.event("missed") { object in
         object.field("count", count)
-        object.moment()
       }
     case .entry(.message(let message), _):
       let (number, start): (Int, Int) = (message.head.position, writer.bytes.count)

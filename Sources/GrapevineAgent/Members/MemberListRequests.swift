@@ -75,20 +75,17 @@ extension ControlRequest {
         more(member, &object)
       }
     }
-    try await answer.post { writer in
-      writer.object { object in
-        object.field("end", true)
-        object.field("counts") { counts in
-          for status in MemberStatus.allCases {
-            counts.field(.escaping("\(status)"), members.count { $0.status == status })
-          }
+    try await answer.postEnd { object in
+      object.field("counts") { counts in
+        for status in MemberStatus.allCases {
+          counts.field(.escaping("\(status)"), members.count { $0.status == status })
         }
-        object.fields(of: state)
-        object.field("localHealth", health)
-        object.field("refused", counters.membersRefused)
-        object.field("forgotten", counters.membersForgotten)
-        object.field("at", MonotonicClock.now().nanoseconds)
       }
+      object.fields(of: state)
+      object.field("localHealth", health)
+      object.field("refused", counters.membersRefused)
+      object.field("forgotten", counters.membersForgotten)
+      object.field("at", MonotonicClock.now().nanoseconds)
     }
   }
 }

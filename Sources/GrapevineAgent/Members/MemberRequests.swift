@@ -19,11 +19,8 @@ extension ControlRequest {
     ControlRequest(name: "join", usage: "join CONTACT...") { words, answer in
       guard !words.isEmpty else { throw ControlFailure("a seed is missing; usage: join CONTACT...") }
       let member = try await Meeting(node: node, contacts: words).member()
-      try await answer.post { writer in
-        writer.object { object in
-          object.field("end", true)
-          MemberReport.names(of: member, &object)
-        }
+      try await answer.postEnd { object in
+        MemberReport.names(of: member, &object)
       }
     }
   }
@@ -36,12 +33,9 @@ extension ControlRequest {
       try Self.check(words, of: "leave")
       let farewell = await part()
       defer { end() }
-      try await answer.post { writer in
-        writer.object { object in
-          object.field("end", true)
-          object.field("handedOver", farewell.isHandedOver)
-          if !farewell.warnings.isEmpty { object.field("warning", farewell.warnings.joined(separator: "; ")) }
-        }
+      try await answer.postEnd { object in
+        object.field("handedOver", farewell.isHandedOver)
+        if !farewell.warnings.isEmpty { object.field("warning", farewell.warnings.joined(separator: "; ")) }
       }
       try await answer.room()
     }
@@ -54,12 +48,9 @@ extension ControlRequest {
       for word in words { members.append(try await Self.gone(word, of: node)) }
       for member in members { try await Self.forget(member, of: node) }
       let silent = try await node.pollForSilentMembers()
-      try await answer.post { writer in
-        writer.object { object in
-          object.field("end", true)
-          object.field("forgotten", list: members.map(\.label))
-          object.field("silent", list: silent.map(\.label))
-        }
+      try await answer.postEnd { object in
+        object.field("forgotten", list: members.map(\.label))
+        object.field("silent", list: silent.map(\.label))
       }
     }
   }
@@ -135,12 +126,9 @@ extension ControlRequest {
     _ body: (inout [String: String]) throws -> Void
   ) async throws {
     let (changed, failure) = try await tags.change(announce: node.members.setTags, body)
-    try await answer.post { writer in
-      writer.object { object in
-        object.field("end", true)
-        object.field("tags", changed)
-        if let failure { object.field("notKept", failure) }
-      }
+    try await answer.postEnd { object in
+      object.field("tags", changed)
+      if let failure { object.field("notKept", failure) }
     }
   }
 }

@@ -34,12 +34,9 @@ extension ControlRequest {
       }
       var labels: [String] = []
       for owner in owners { labels.append(await node.members.label(of: owner.id)) }
-      try await answer.post { [labels] writer in
-        writer.object { object in
-          object.field("end", true)
-          object.field("owners", list: labels)
-          object.field("own", owners.contains { $0.run == node.identity })
-        }
+      try await answer.postEnd { [labels] object in
+        object.field("owners", list: labels)
+        object.field("own", owners.contains { $0.run == node.identity })
       }
     }
     // It waits for members, and a question that queued behind others would be answered for a later moment.

@@ -79,12 +79,8 @@ extension Agent {
     guard let server = redis.withLock({ $0 }) else { return }
     await server.service.start()
     guard options.isJSON else { return log.write(.info, "Redis clients can connect at \(server.address)") }
-    write { output in
-      output.object { object in
-        object.field("event", "redis")
-        object.field("address", server.address)
-        object.moment()
-      }
+    write(event: "redis") { object in
+      object.field("address", server.address)
     }
   }
 }

@@ -86,10 +86,8 @@ extension ControlRequest {
   /// Sends the line by which a watch that began too early learns that its state is whole.
   static func announceReadiness(_ answer: ControlAnswer) async throws {
     try await answer.send { writer in
-      writer.object { object in
-        object.field("event", "ready")
+      writer.event("ready") { object in
         object.field("ready", true)
-        object.moment()
       }
     }
   }

@@ -26,12 +26,10 @@ package enum MemberReport {
   package static func event(
     _ event: MemberEvent, at: UInt64, own: MemberID? = nil, _ output: inout JSONWriter
   ) {
-    output.object { object in
-      object.field("event", "member")
+    output.event("member", at: at) { object in
       object.field("change", "\(event.change)")
       fields(of: event.member, &object)
       if event.member.run == own { object.field("self", true) }
-      object.moment(at)
     }
   }
 

@@ -57,11 +57,9 @@ package enum TupleReport {
   package static func change(
     _ change: TupleChange, at: UInt64, valueLimit: Int = .max, _ output: inout JSONWriter
   ) {
-    output.object { object in
-      object.field("event", "tuple")
+    output.event("tuple", at: at) { object in
       object.field("change", "\(change.kind)")
       fields(of: change.tuple, hasValue: change.isPresent && change.tuple.value.count <= valueLimit, &object)
-      object.moment(at)
     }
   }
 
