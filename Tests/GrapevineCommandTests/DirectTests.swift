@@ -152,7 +152,7 @@ struct AnswerProgramTests {
       command: "sleep 100 & echo $! > \(directory.file("pid")); exec >&-; wait", limit: 4,
       patience: 4_000_000_000)
     let start = ContinuousClock.now
-    #expect(throws: AnswerFailure.self) { try program.output(for: []) }
+    #expect(throws: ControlFailure.self) { try program.output(for: []) }
     #expect(start.duration(to: .now) < .seconds(60))
     let text = try directory.text("pid")
     let grandchild = try #require(Int32(text.trimmingCharacters(in: .whitespacesAndNewlines)))
@@ -175,8 +175,8 @@ struct AnswerProgramTests {
 
   @Test("a command that fails produces no answer, and endless output is truncated")
   func failures() throws {
-    #expect(throws: AnswerFailure.self) { try answer("echo partly; exit 3", to: "x") }
-    #expect(throws: AnswerFailure.self) { try answer("kill -9 $$", to: "x") }
+    #expect(throws: ControlFailure.self) { try answer("echo partly; exit 3", to: "x") }
+    #expect(throws: ControlFailure.self) { try answer("kill -9 $$", to: "x") }
     #expect(try answer("yes", to: "x") == String(repeating: "y\n", count: 50))
   }
 }

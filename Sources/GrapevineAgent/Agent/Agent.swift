@@ -284,7 +284,7 @@ actor Agent {
       default: false
       }
     case let error as ControlFailure: error.reason != ControlFailure.networkMissing
-    case is SnapshotVersionError, is ConfigurationError, is TagError, is CompressionError: true
+    case is SnapshotVersionError, is ConfigurationError, is CompressionError: true
     default: false
     }
   }

@@ -425,7 +425,7 @@ struct AgentOptions: Sendable {
           "--name has \(rules.name.utf8.count) bytes; it must have 1 to \(Member.nameLimit)")
       }
     }
-    do throws(TagError) {
+    do throws(ControlFailure) {
       let region = arguments.has("--region") ? ["region=\(arguments.text("--region"))"] : []
       let redis: [String] = arguments.has("--redis") ? [RedisOptions.tag] : []
       rules.tags = try Tags.parse(arguments.list("--tag") + region + redis)

@@ -10,11 +10,6 @@ import GrapevineCore
 import GrapevinePlatform
 import GrapevineTransport
 
-/// A failure of the command, in words.
-struct AnswerFailure: Error, CustomStringConvertible {
-  let description: String
-}
-
 /// Answers questions with the output of a command.
 struct AnswerProgram: Sendable {
   let command: String
@@ -87,13 +82,13 @@ struct AnswerProgram: Sendable {
   func output(
     for question: [UInt8], _ environment: [String: String] = [:],
     didSurvive: (KilledCommand) -> Void = { _ in }
-  ) throws(AnswerFailure) -> (bytes: [UInt8], isTruncated: Bool) {
+  ) throws(ControlFailure) -> (bytes: [UInt8], isTruncated: Bool) {
     var output: [UInt8] = []
     let run = ShellRun(
       command: command, environment: environment, patience: patience, outputLimit: Self.killLimit)
     var fault: String? = run.run(question, take: { output += $0 }, didSurvive: didSurvive).fault
     if output.count <= Self.killLimit {
-      if let fault { throw AnswerFailure(description: fault) }
+      if let fault { throw ControlFailure(fault) }
       while output.last == UInt8(ascii: "\n") { output.removeLast() }
       if output.count > Self.outputLimit { fault = "it printed more than \(Self.outputLimit) bytes" }
     }

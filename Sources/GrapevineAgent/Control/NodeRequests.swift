@@ -18,14 +18,20 @@ extension ControlRequest {
   ) -> [ControlRequest] {
     let tags = tags ?? AgentTags(given: configuration.core.membership?.tags ?? [:])
     let own: OwnFiles = OwnFiles(keys: keys?.file, directory: configuration.dataDirectory)
-    return [members(node), watch(node), Self.tags(node, tags), health(node, status)]
-      + tuples(of: node, rules: rules, own: own, held: held)
-      + talk(of: node) + [question(node, listeners.names), reply(node), listen(listeners), events(listeners)]
-      + [Self.keys(keys, policy), clusterKeys(keys, of: node), links(of: node)]
-      + info(of: node, configuration, listeners, redis, reloads, status)
-      + distances(of: node) + [owner(node), keepOpen(held)]
-      + memberChanges(of: node, tags: tags, part: part, end: end)
-      + (configuration.cut.map { [deaf($0)] } ?? [])
+    let (turns, valueLimit): (BackupTurns, Int) = (BackupTurns(), rules?.valueLimit ?? 0)
+    let requests: [ControlRequest] = [
+      members(node), watch(node), Self.tags(node, tags), health(node, status),
+      tupleGet(node), tuplePut(node, held, valueLimit: valueLimit), tupleRemove(node, held),
+      tupleList(node), tupleWatch(node), tupleCount(node),
+      tupleBackup(node, turns, sparing: own), tupleRestore(node, turns, valueLimit: valueLimit),
+      send(node), broadcast(node), ask(node), question(node, listeners.names), reply(node),
+      listen(listeners), events(listeners),
+      Self.keys(keys, policy), clusterKeys(keys, of: node), links(of: node),
+      info(node, configuration, listeners.handlers, redis, reloads, status), counters(node, listeners, redis),
+      roundTrip(node), near(node), owner(node), keepOpen(held),
+      join(node), leave(part, end), forget(node), setTags(node, tags), removeTags(node, tags),
+    ]
+    return requests + (configuration.cut.map { [deaf($0)] } ?? [])
   }
 
   /// Lets further requests follow on the connection.

@@ -7,19 +7,14 @@ import GrapevineCore
 import GrapevineTransport
 
 extension ControlRequest {
-  /// Returns the requests about messages and questions. Docs/control-socket.md describes them.
-  static func talk(of node: GossipNode) -> [ControlRequest] {
-    [send(node), broadcast(node), ask(node)]
-  }
-
-  private static func send(_ node: GossipNode) -> ControlRequest {
+  static func send(_ node: GossipNode) -> ControlRequest {
     .ofBytes(
       "send", usage: DirectWords.sendUsage,
       valueLength: { words in try node.checkedLength(DirectWords(send: words)) },
       isLong: true,
       answer: { call, answer in
         let words = try DirectWords(send: call.words)
-        let member = try await member(words.members[0], of: node)
+        let member = try await livingMember(words.members[0], of: node)
         try await reporting {
           try await node.send(call.value, to: member.id)
           try await answer.postEnd { object in
@@ -29,7 +24,7 @@ extension ControlRequest {
       })
   }
 
-  private static func broadcast(_ node: GossipNode) -> ControlRequest {
+  static func broadcast(_ node: GossipNode) -> ControlRequest {
     .ofBytes(
       "broadcast", usage: DirectWords.broadcastUsage,
       valueLength: { words in
@@ -111,7 +106,7 @@ extension ControlRequest {
     }
   }
 
-  private static func ask(_ node: GossipNode) -> ControlRequest {
+  static func ask(_ node: GossipNode) -> ControlRequest {
     .ofBytes(
       "ask", usage: DirectWords.askUsage,
       valueLength: { words in try node.checkedLength(DirectWords(ask: words)) },
@@ -122,7 +117,7 @@ extension ControlRequest {
         if let tag = words.tag { audience = await self.audience(tag, of: node) }
         if !words.members.isEmpty {
           var ids: [StableID] = []
-          for name in words.members { ids.append(try await member(name, of: node).id) }
+          for name in words.members { ids.append(try await livingMember(name, of: node).id) }
           audience = .members(ids)
         }
         try await reporting {
@@ -164,7 +159,7 @@ extension ControlRequest {
   }
 
   /// Returns the living member with a name or an address.
-  private static func member(_ name: String, of node: GossipNode) async throws -> Member {
+  private static func livingMember(_ name: String, of node: GossipNode) async throws -> Member {
     guard let member = await node.members.member(named: name), member.isLiving else {
       throw ControlFailure(
         "no living member is called \(quoted(name)), or is at that address: `grapevine members` lists them")
@@ -203,11 +198,6 @@ extension ControlRequest {
     default: error.description
     }
   }
-}
-
-extension MemberCounts {
-  /// The living members other than this one.
-  var others: Int { max(0, alive + suspect - 1) }
 }
 
 extension MemberReport {

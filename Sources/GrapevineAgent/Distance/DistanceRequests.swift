@@ -6,10 +6,7 @@ import GrapevineCore
 import GrapevineTransport
 
 extension ControlRequest {
-  /// Returns the requests about distances. Docs/control-socket.md describes them.
-  static func distances(of node: GossipNode) -> [ControlRequest] { [roundTrip(node), near(node)] }
-
-  private static func roundTrip(_ node: GossipNode) -> ControlRequest {
+  static func roundTrip(_ node: GossipNode) -> ControlRequest {
     ControlRequest(name: "rtt", usage: "rtt MEMBER [MEMBER]") { words, answer in
       guard (1...2).contains(words.count) else {
         throw ControlFailure("found \(words.count) members; it is rtt MEMBER [MEMBER]")
@@ -28,7 +25,7 @@ extension ControlRequest {
     }
   }
 
-  private static func near(_ node: GossipNode) -> ControlRequest {
+  static func near(_ node: GossipNode) -> ControlRequest {
     ControlRequest(name: "near", usage: "near [MEMBER]") { words, answer in
       guard words.count <= 1 else {
         throw ControlFailure("found \(words.count) members; it is near [MEMBER]")
@@ -50,7 +47,7 @@ extension ControlRequest {
   }
 
   /// Returns the member with a name, an address or an id; without one, the agent itself.
-  private static func member(_ word: String?, of node: GossipNode) async throws -> Member {
+  static func member(_ word: String?, of node: GossipNode) async throws -> Member {
     guard let word else {
       if let own = await node.members.own { return own }
       throw ControlFailure("the agent is not a member of a cluster")

@@ -9,15 +9,7 @@ import GrapevineTransport
 import Synchronization
 
 extension ControlRequest {
-  /// Returns the requests about the agent. Docs/control-socket.md describes them.
   static func info(
-    of node: GossipNode, _ configuration: GossipNode.Configuration, _ listeners: Listeners,
-    _ redis: AgentRedis?, _ reloads: ReloadCounts, _ status: AgentStatus
-  ) -> [ControlRequest] {
-    [info(node, configuration, listeners.handlers, redis, reloads, status), counters(node, listeners, redis)]
-  }
-
-  private static func info(
     _ node: GossipNode, _ configuration: GossipNode.Configuration, _ handlers: Handlers,
     _ server: AgentRedis?, _ reloads: ReloadCounts, _ status: AgentStatus
   ) -> ControlRequest {
@@ -41,7 +33,7 @@ extension ControlRequest {
     }
   }
 
-  private static func counters(_ node: GossipNode, _ listeners: Listeners, _ server: AgentRedis?)
+  static func counters(_ node: GossipNode, _ listeners: Listeners, _ server: AgentRedis?)
     -> ControlRequest
   {
     ControlRequest(name: "counters", usage: "counters") { words, answer in

@@ -7,15 +7,7 @@ import GrapevineCore
 import GrapevineTransport
 
 extension ControlRequest {
-  /// The requests that change the cluster. Docs/control-socket.md describes them.
-  static func memberChanges(
-    of node: GossipNode, tags: AgentTags, part: @escaping @Sendable () async -> Farewell,
-    end: @escaping @Sendable () -> Void
-  ) -> [ControlRequest] {
-    [join(node), leave(part, end), forget(node), setTags(node, tags), removeTags(node, tags)]
-  }
-
-  private static func join(_ node: GossipNode) -> ControlRequest {
+  static func join(_ node: GossipNode) -> ControlRequest {
     ControlRequest(name: "join", usage: "join CONTACT...") { words, answer in
       guard !words.isEmpty else { throw ControlFailure("a seed is missing; usage: join CONTACT...") }
       let member = try await Meeting(node: node, contacts: words).member()
@@ -26,7 +18,7 @@ extension ControlRequest {
   }
 
   /// Leaves the cluster, answers, and ends the process.
-  private static func leave(
+  static func leave(
     _ part: @escaping @Sendable () async -> Farewell, _ end: @escaping @Sendable () -> Void
   ) -> ControlRequest {
     ControlRequest(name: "leave", usage: "leave") { words, answer in
@@ -41,7 +33,7 @@ extension ControlRequest {
     }
   }
 
-  private static func forget(_ node: GossipNode) -> ControlRequest {
+  static func forget(_ node: GossipNode) -> ControlRequest {
     ControlRequest(name: "forget", usage: "forget MEMBER...") { words, answer in
       guard !words.isEmpty else { throw ControlFailure("a member is missing; usage: forget MEMBER...") }
       var members: [Member] = []
@@ -57,13 +49,7 @@ extension ControlRequest {
 
   /// Returns the member of a name, an address or an id, if it has failed or left.
   private static func gone(_ word: String, of node: GossipNode) async throws -> Member {
-    var found = await node.members.member(named: word)
-    if found == nil { found = await node.members.all.first { $0.id.description == word } }
-    guard let member = found else {
-      throw ControlFailure(
-        "no member has the name or address \(quoted(word)): `grapevine members` lists the members",
-        reason: "unknown")
-    }
+    let member: Member = try await Self.member(word, of: node)
     guard !member.isLiving else { throw isLiving(member) }
     return member
   }
@@ -93,7 +79,7 @@ extension ControlRequest {
     }
   }
 
-  private static func setTags(_ node: GossipNode, _ tags: AgentTags) -> ControlRequest {
+  static func setTags(_ node: GossipNode, _ tags: AgentTags) -> ControlRequest {
     ControlRequest(name: "tag-set", usage: "tag-set [KEY=VALUE...]") { words, answer in
       let new = try Tags.parse(words)
       try refuseRegion(in: new.keys)
@@ -101,7 +87,7 @@ extension ControlRequest {
     }
   }
 
-  private static func removeTags(_ node: GossipNode, _ tags: AgentTags) -> ControlRequest {
+  static func removeTags(_ node: GossipNode, _ tags: AgentTags) -> ControlRequest {
     ControlRequest(name: "tag-remove", usage: "tag-remove KEY...") { words, answer in
       try refuseRegion(in: words)
       try await changeTags(node, tags, answer) { present in

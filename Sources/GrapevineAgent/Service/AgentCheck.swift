@@ -203,6 +203,10 @@ struct AgentCheck {
     guard let address = options.webAddress else { return }
     let name: String = options.isMetricsOnly ? "metrics" : "web page"
     add("web token", .webToken, "required to read the \(name)")
+    tryListening(name, at: address)
+  }
+
+  private mutating func tryListening(_ name: String, at address: PageAddress) {
     do throws(ControlFailure) {
       try ListeningPlace(address).stop()
       add(name, address.text)
@@ -224,14 +228,7 @@ struct AgentCheck {
     case .path(let path):
       if let fault = paths.fault(ofControl: path, for: .redis) { return faults.append(fault) }
       add("redis", "unix:\(path)")
-    case .port(let address):
-      do throws(ControlFailure) {
-        try ListeningPlace(address).stop()
-        add("redis", address.text)
-      } catch {
-        guard error.reason == ListeningPlace.inUse else { return faults.append("\(error)") }
-        add("redis", address.text + Self.held)
-      }
+    case .port(let address): tryListening("redis", at: address)
     }
   }
 

@@ -7,20 +7,7 @@ import GrapevineCore
 import GrapevineTransport
 
 extension ControlRequest {
-  /// The requests about tuples. Docs/control-socket.md describes them.
-  static func tuples(of node: GossipNode, rules: TupleRules?, own: OwnFiles, held: HeldTuples)
-    -> [ControlRequest]
-  {
-    let turns: BackupTurns = BackupTurns()
-    return [
-      tupleGet(node), tuplePut(node, held, valueLimit: rules?.valueLimit ?? 0), tupleRemove(node, held),
-      tupleList(node),
-      tupleWatch(node), tupleCount(node), tupleBackup(node, turns, sparing: own),
-      tupleRestore(node, turns, valueLimit: rules?.valueLimit ?? 0),
-    ]
-  }
-
-  private static func tupleGet(_ node: GossipNode) -> ControlRequest {
+  static func tupleGet(_ node: GossipNode) -> ControlRequest {
     let usage = "tuple-get KEY"
     return .ofBytes("tuple-get", usage: usage) { call, answer in
       guard call.words.count == 1 else {
@@ -39,7 +26,7 @@ extension ControlRequest {
     }
   }
 
-  private static func tupleRemove(_ node: GossipNode, _ held: HeldTuples) -> ControlRequest {
+  static func tupleRemove(_ node: GossipNode, _ held: HeldTuples) -> ControlRequest {
     .ofBytes("tuple-remove", usage: TupleWrite.removeUsage) { call, answer in
       let write = try TupleWrite(remove: call.words)
       if await node.tuples.tuple(write.key) == nil { try await awaitWholeMap(node, for: "find the tuple") }
@@ -54,7 +41,7 @@ extension ControlRequest {
     }
   }
 
-  private static func tupleCount(_ node: GossipNode) -> ControlRequest {
+  static func tupleCount(_ node: GossipNode) -> ControlRequest {
     ControlRequest(name: "tuple-count", usage: "tuple-count") { words, answer in
       try check(words, of: "tuple-count")
       let state: ReadState = try await node.tupleReadState()

@@ -53,7 +53,7 @@ package enum TagsCommand {
     case "set", "remove":
       guard !tags.isEmpty else { throw table.failure("TAG is missing") }
       if verb == "set" {
-        do throws(TagError) {
+        do throws(ControlFailure) {
           _ = try Tags.parse(tags)
         } catch {
           throw table.failure(error.description)
