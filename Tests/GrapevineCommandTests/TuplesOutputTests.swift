@@ -143,7 +143,7 @@ struct TuplesOutputTests {
       #expect((value["valueBase64"] == nil) == (String(validating: bytes, as: UTF8.self) != nil))
     }
     for text in ["{}", "[]", "{\"event\":\"news\",\"key\":\"\"}", "{\"keyHex\":\"0\"}", "{\"value\":\"\"}"] {
-      #expect(TupleLine(try JSONReader.read(Array(text.utf8)[...])) == nil, "\(text)")
+      #expect(try run(.list, [], [text]) == Outcome(), "\(text)")
     }
   }
 

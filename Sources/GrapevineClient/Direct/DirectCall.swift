@@ -59,7 +59,7 @@ struct DirectCall {
   ) -> Int32 {
     do throws(ControlFailure) {
       let request = try request()
-      let path = try MembersCommand.path(of: agent)
+      let path = try AgentSearch().path(of: agent)
       let connection = try ControlConnection(
         path: path, request: request.line, value: request.value, lineLimit: ListenClient.lineLimit,
         patience: min(patience, 10_000))
@@ -67,12 +67,7 @@ struct DirectCall {
         guard let line = try nextLine(connection, patience) else {
           throw ControlFailure("the agent at \(path) has disconnected")
         }
-        guard let value = try? JSONReader.read(line[...]) else {
-          throw ControlFailure("the process at the socket is not an agent: it sent no JSON")
-        }
-        if let error = value["error"]?.text {
-          throw ControlFailure(saidByAgent: error, reason: value["reason"]?.text)
-        }
+        let value: JSONValue = try JSONValue(response: line).unlessError()
         let isEnd = value["end"] == .bool(true)
         let (text, code) = take(value, isEnd)
         if isSilent {

@@ -17,7 +17,7 @@ struct AgentFolders {
   private static let spareBytes: UInt64 = 1 << 20
 
   init(of agent: String) throws(ControlFailure) {
-    socket = try MembersCommand.path(of: agent)
+    socket = try AgentSearch().path(of: agent)
     let connection = try ControlConnection(path: socket, request: "info")
     owner = UnixRights.peer(of: connection.descriptor) ?? geteuid()
     data = try Self.lastLine(of: connection)?["dataPath"]?.text

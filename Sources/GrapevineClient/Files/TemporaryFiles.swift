@@ -62,15 +62,4 @@ final class TemporaryFiles: Sendable {
       throw ControlFailure("\(path) cannot be given to the agent's user", error: errno)
     }
   }
-
-  /// Replaces the name of a copy in a text by the name that the user knows.
-  static func replace(_ copy: String, by name: String, in text: String) -> String {
-    var (rest, result): (Substring, String) = (text[...], "")
-    while let first = rest.first {
-      let isCopy: Bool = rest.hasPrefix(copy)
-      result += isCopy ? name : String(first)
-      rest = rest.dropFirst(isCopy ? copy.count : 1)
-    }
-    return result
-  }
 }

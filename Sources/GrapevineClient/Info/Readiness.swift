@@ -64,14 +64,10 @@ struct Readiness: Sendable, Equatable {
   }
 
   private static func isReady(_ agent: String) throws(ControlFailure) -> Bool {
-    let path: String = try MembersCommand.path(of: agent)
+    let path: String = try AgentSearch().path(of: agent)
     guard let line = try ControlConnection(path: path, request: "health").next(within: 10_000) else {
       throw ControlFailure("the agent at \(path) has disconnected")
     }
-    guard let answer = try? JSONReader.read(line[...]) else {
-      throw ControlFailure("the process at the socket is not an agent: it sent no JSON")
-    }
-    if let error = answer["error"]?.text { throw ControlFailure(saidByAgent: error) }
-    return answer["ready"] == .bool(true)
+    return try JSONValue(response: line).unlessError()["ready"] == .bool(true)
   }
 }

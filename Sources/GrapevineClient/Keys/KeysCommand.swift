@@ -114,7 +114,7 @@ package enum KeysCommand {
         throw ControlFailure("\(path) cannot be written", error: errno)
       }
       do { _ = try KeyFile.read(path) } catch {
-        throw ControlFailure(TemporaryFiles.replace(path, by: file, in: "\(error)"))
+        throw ControlFailure("\(error)".replacing(path, with: file))
       }
     }
     return path
@@ -138,19 +138,13 @@ package enum KeysCommand {
   private static let patience: Int32 = 30_000
 
   private static func ask(_ agent: String, _ change: KeysChange) throws(ControlFailure) -> KeysState {
-    let path = try MembersCommand.path(of: agent)
+    let path = try AgentSearch().path(of: agent)
     let words = ["keys"] + change.words { SharedFiles.absolute($0) }
-    let connection = try ControlConnection(
-      path: path, request: words.map { ControlLine.escaped($0) }.joined(separator: " "))
+    let connection = try ControlConnection(path: path, request: ControlLine.line(words))
     guard let line = try connection.next(within: patience) else {
       throw ControlFailure("the agent at \(path) has disconnected")
     }
-    guard let value = try? JSONReader.read(line[...]) else {
-      throw ControlFailure("the process at the socket is not an agent: it sent no JSON")
-    }
-    if let reason = value["error"]?.text {
-      throw ControlFailure(saidByAgent: reason)
-    }
+    let value: JSONValue = try JSONValue(response: line).unlessError()
     guard let state = KeysState(value) else {
       throw ControlFailure("the agent's response is invalid")
     }

@@ -131,7 +131,7 @@ package enum ListenCommand {
   private static func listen(_ arguments: Arguments, _ command: ExecCommand?) -> Int32 {
     do throws(ControlFailure) {
       var client: ListenClient = ListenClient(
-        arguments, path: try MembersCommand.path(of: arguments.text("--agent")), command: command)
+        arguments, path: try AgentSearch().path(of: arguments.text("--agent")), command: command)
       try client.run()
       return ExitCode.success
     } catch {

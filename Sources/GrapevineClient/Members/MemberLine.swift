@@ -89,7 +89,7 @@ struct MemberRecord: Equatable {
 }
 
 /// Which members are to be shown.
-struct MemberFilter: Equatable {
+struct MemberFilter {
   /// A pattern for the member's name, or its address without one; nil for any.
   var name: String?
   /// Tags that a member must have; nil for any value.
@@ -104,10 +104,5 @@ struct MemberFilter: Equatable {
       guard let found = member.tags[key] else { return false }
       return value == nil || value == found || ShellPattern.isLike(value ?? "", found)
     }
-  }
-
-  static func == (left: MemberFilter, right: MemberFilter) -> Bool {
-    left.name == right.name && left.statuses == right.statuses
-      && left.tags.elementsEqual(right.tags) { $0 == $1 }
   }
 }

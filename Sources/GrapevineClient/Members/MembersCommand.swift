@@ -86,20 +86,8 @@ package enum MembersCommand {
       return run(agent, output, request: request(arguments))
     }
     guard !arguments.has("--near") else { throw table.failure("--near and --watch cannot be combined") }
-    // Another thread reads and prints; this one waits for a signal.
-    Signals.block()
-    do {
-      let loop = try EventLoop(name: "members")
-      Task.detached(executorPreference: loop) {
-        _exit(
-          Standard.exitCode(
-            run(agent, MembersOutput(filter, isJSON: isJSON, showsTimes: showsTimes), request: "watch")))
-      }
-      _ = Signals.wait()
-      _exit(ExitCode.success)
-    } catch {
-      Standard.error("grapevine members: \(error)\n")
-      return ExitCode.failure
+    TemporaryFiles.run("members", interrupted: ExitCode.success) { _ in
+      run(agent, MembersOutput(filter, isJSON: isJSON, showsTimes: showsTimes), request: "watch")
     }
   }
 
@@ -108,11 +96,6 @@ package enum MembersCommand {
     guard arguments.has("--near") else { return "members" }
     let member = arguments.text("--near")
     return ControlLine.line(["near"] + (member.isEmpty ? [] : [member]))
-  }
-
-  /// The socket that `--agent` means.
-  static func path(of agent: String, in place: ControlPlace? = nil) throws(ControlFailure) -> String {
-    try (place.map { AgentSearch(places: [$0], usual: nil) } ?? AgentSearch()).path(of: agent)
   }
 
   static func filter(_ arguments: Arguments) throws(UsageError) -> MemberFilter {
@@ -142,7 +125,7 @@ package enum MembersCommand {
 
   private static func run(_ agent: String, _ output: MembersOutput, request: String) -> Int32 {
     do throws(ControlFailure) {
-      let path = try path(of: agent)
+      let path = try AgentSearch().path(of: agent)
       let connection = try ControlConnection(path: path, request: request)
       while true {
         guard let line = try connection.next(within: output.hasList ? nil : patience) else {

@@ -24,7 +24,7 @@ final class MembersOutput {
     self.isJSON = isJSON
     self.showsTimes = showsTimes
     self.showsDistances = showsDistances
-    isEmpty = filter != MemberFilter()
+    isEmpty = filter.name != nil || !filter.tags.isEmpty || !filter.statuses.isEmpty
   }
 
   /// Prints the content of a line, if it is to be shown.
@@ -32,12 +32,7 @@ final class MembersOutput {
   /// - Returns: False when the reader of the output has closed it.
   /// - Throws: `ControlFailure` when the line is an error or no line of an agent.
   func take(_ line: [UInt8]) throws(ControlFailure) -> Bool {
-    let value: JSONValue
-    do {
-      value = try JSONReader.read(line[...])
-    } catch {
-      throw ControlFailure("the process at the socket is not an agent: its response is \(error)")
-    }
+    let value = try JSONValue(response: line)
     switch MemberLine(value) {
     case .error(let error, let reason):
       throw ControlFailure(saidByAgent: error, reason: reason)

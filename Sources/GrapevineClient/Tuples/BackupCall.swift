@@ -60,8 +60,7 @@ struct BackupCall {
       }
     }
     do { return try TuplesCommand.ask(call, TuplesOutput(call)) } catch {
-      throw ControlFailure(
-        TemporaryFiles.replace(call.file, by: path ?? "on standard input", in: error.description))
+      throw ControlFailure(error.description.replacing(call.file, with: path ?? "on standard input"))
     }
   }
 

@@ -32,7 +32,7 @@ struct TupleHolder {
 
   /// Connects, and writes the tuple.
   mutating func acquire() throws(ControlFailure) {
-    let found: String = if let path { path } else { try MembersCommand.path(of: agent) }
+    let found: String = if let path { path } else { try AgentSearch().path(of: agent) }
     connection = try ControlConnection(path: found, request: "keep-open reports")
     path = found
     _ = try answer()
@@ -95,10 +95,7 @@ struct TupleHolder {
       guard let bytes = try connection?.next(within: Self.timeout),
         let line = try? JSONReader.read(bytes[...])
       else { throw ControlFailure("the agent at \(path ?? agent) has disconnected") }
-      if let error = line["error"]?.text {
-        throw ControlFailure(saidByAgent: error, reason: line["reason"]?.text)
-      }
-      lines.append(line)
+      lines.append(try line.unlessError())
     }
     return lines
   }

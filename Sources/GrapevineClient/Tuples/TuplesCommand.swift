@@ -7,15 +7,6 @@ import GrapevineTransport
 
 /// Reads and writes the tuples of a running agent.
 package enum TuplesCommand {
-  /// Exit codes, for scripts.
-  enum Code {
-    static let done = ExitCode.success
-    static let failed = ExitCode.failure
-    static let usage = ExitCode.usage
-    static let noSuchTuple = ExitCode.nothing
-    static let conditionNotMet = ExitCode.condition
-  }
-
   /// Milliseconds for an agent to answer from memory. Chosen here: a running agent needs far less.
   private static let readPatience: Int32 = 10_000
   /// Milliseconds for an agent to write. Chosen here: neighbours and a slow disk may keep it waiting.
@@ -80,14 +71,14 @@ package enum TuplesCommand {
     """
 
   static let exitCodes: [(code: Int32, meaning: String)] = [
-    (Code.done, "done"),
+    (ExitCode.success, "done"),
     (
-      Code.failed,
+      ExitCode.failure,
       "no agent responds, the agent is not ready or rejected the request, or it could not write to disk; see standard error"
     ),
-    (Code.noSuchTuple, "there is no such tuple (get, remove)"),
-    (Code.conditionNotMet, "the condition was not met (--if-absent, --if-version); nothing was written"),
-    (Code.usage, "invalid command line"),
+    (ExitCode.nothing, "there is no such tuple (get, remove)"),
+    (ExitCode.condition, "the condition was not met (--if-absent, --if-version); nothing was written"),
+    (ExitCode.usage, "invalid command line"),
   ]
 
   private static func run(_ call: TuplesCall) -> Int32 {
@@ -95,11 +86,11 @@ package enum TuplesCommand {
     if call.verb == .hold { return HoldCall.run(call) }
     if !call.file.isEmpty { TemporaryFiles.run(command) { try BackupCall(call, $0).run() } }
     if call.verb == .watch {
-      TemporaryFiles.run(command, interrupted: Code.done) { _ in try ask(call, TuplesOutput(call)) }
+      TemporaryFiles.run(command, interrupted: ExitCode.success) { _ in try ask(call, TuplesOutput(call)) }
     }
     do { return try ask(call, TuplesOutput(call)) } catch {
       Standard.error("grapevine \(command): \(error)\n")
-      return Code.failed
+      return ExitCode.failure
     }
   }
 
@@ -116,7 +107,7 @@ package enum TuplesCommand {
     var output: TuplesOutput = given
     let request = try call.request()
     try call.readiness.wait(for: call.agent, to: call.verb.use)
-    let path = try MembersCommand.path(of: call.agent)
+    let path = try AgentSearch().path(of: call.agent)
     let connection = try ControlConnection(
       path: path, request: request.line, value: request.value, lineLimit: lineLimit)
     let patience = patience(of: call.verb)

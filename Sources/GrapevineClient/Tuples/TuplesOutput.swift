@@ -19,8 +19,6 @@ struct TuplesOutput {
   /// Whether the output is a terminal, where each line must end.
   var isTerminal = isatty(1) == 1
 
-  private typealias Code = TuplesCommand.Code
-
   init(_ call: TuplesCall) { self.call = call }
 
   /// Prints a line.
@@ -28,22 +26,18 @@ struct TuplesOutput {
   /// - Returns: The exit code once all is done; nil while more is expected.
   /// - Throws: `ControlFailure` when the line is an error or no line of an agent.
   mutating func take(_ line: [UInt8]) throws(ControlFailure) -> Int32? {
-    let value: JSONValue
-    do {
-      value = try JSONReader.read(line[...])
-    } catch {
-      throw ControlFailure("the process at the socket is not an agent: its response is \(error)")
-    }
-    switch TupleLine(value) {
-    case .error(let reason): throw ControlFailure(saidByAgent: reason)
-    case .condition(let reason):
+    let value = try JSONValue(response: line)
+    if value["reason"]?.text == "condition", let reason = value["error"]?.text {
       complain("grapevine tuples \(call.verb.rawValue): \(Terminal.printable(reason))\n")
-      return print(line, orText: nil) ?? Code.conditionNotMet
-    case .damaged(let tuple):
+      return print(line, orText: nil) ?? ExitCode.condition
+    }
+    if try value.unlessError()["end"] == .bool(true) { return take(end: value, line) }
+    switch (TupleRecord(value), value["event"]?.text, value["change"]?.text) {
+    case (let tuple?, "damagedTuple", _):
       complain(
         "grapevine tuples restore: the tuple \(quoted(tuple.text(isHex: false))) is damaged in the backup\n")
       return print(line, orText: nil)
-    case .tuple(let tuple):
+    case (let tuple?, nil, _):
       guard call.verb == .get, !call.isJSON else {
         return print(line, orText: tuple.text(isHex: call.isHex))
       }
@@ -52,62 +46,64 @@ struct TuplesOutput {
       }
       let mustBreak = isTerminal && bytes.last != UInt8(ascii: "\n")
       // Some of a value is no value.
-      return write(mustBreak ? bytes + [UInt8(ascii: "\n")] : bytes) ? nil : Code.failed
-    case .end(let end):
-      hasEnd = true
-      Readiness.warning(for: value, of: "tuples " + call.verb.rawValue).map(complain)
-      if value["held"]?.truth == true {
-        complain(
-          "grapevine tuples \(call.verb.rawValue): the key was held, and this command ended the hold: restart the holder to restore it\n"
-        )
-      }
-      return take(end, line)
-    case .change(let change, let tuple):
+      return write(mustBreak ? bytes + [UInt8(ascii: "\n")] : bytes) ? nil : ExitCode.failure
+    case (let tuple?, "tuple", let change?):
       return print(
         line, orText: "\(WallClock.text())  \(padded(change, 9))  \(tuple.text(isHex: call.isHex))")
-    case nil:
+    default:
       if value["event"]?.text == "ready" { complain("grapevine tuples watch: the agent is ready\n") }
       // A later agent may send other lines.
       return print(line, orText: nil)
     }
   }
 
-  private func take(_ end: TuplesEnd, _ line: [UInt8]) -> Int32? {
-    guard end.isFound else {
+  /// Prints the last line of a response; in a watch, the line after the present tuples.
+  private mutating func take(end: JSONValue, _ line: [UInt8]) -> Int32? {
+    hasEnd = true
+    Readiness.warning(for: end, of: "tuples " + call.verb.rawValue).map(complain)
+    if end["held"]?.truth == true {
+      complain(
+        "grapevine tuples \(call.verb.rawValue): the key was held, and this command ended the hold: restart the holder to restore it\n"
+      )
+    }
+    guard end["found"] != .bool(false) else {
       let key = TupleRecord.shown(key: call.write.key.bytes, isHex: call.isHex)
       complain("grapevine tuples \(call.verb.rawValue): there is no tuple \(quoted(key))\n")
-      return Code.noSuchTuple
+      return ExitCode.nothing
     }
+    let count: UInt64 = end["count"]?.count ?? 0
     switch call.verb {
     case .get, .list:
       if call.isJSON, call.verb == .list { _ = print(line, orText: nil) }
-      return Code.done
-    case .put, .hold, .remove: return print(line, orText: end.version) ?? Code.done
-    case .count: return print(line, orText: "\(end.count)") ?? Code.done
-    case .watch: return print(line, orText: "-- \(counted(end.count, "tuple")); changes follow --")
+      return ExitCode.success
+    case .put, .hold, .remove: return print(line, orText: end["version"]?.text) ?? ExitCode.success
+    case .count: return print(line, orText: "\(count)") ?? ExitCode.success
+    case .watch: return print(line, orText: "-- \(counted(count, "tuple")); changes follow --")
     case .backup:
-      let tuples = "\(counted(end.count, "tuple")) \(end.count == 1 ? "is" : "are")"
-      return print(line, orText: "\(tuples) in \(end.file ?? call.file)") ?? Code.done
-    case .restore: return end.restored.map { take($0, line) } ?? Code.failed
+      let tuples = "\(counted(count, "tuple")) \(count == 1 ? "is" : "are")"
+      return print(line, orText: "\(tuples) in \(end["file"]?.text ?? call.file)") ?? ExitCode.success
+    case .restore: return take(restored: end, line)
     }
   }
 
-  private func take(_ restored: TuplesRestored, _ line: [UInt8]) -> Int32 {
-    var text = "\(counted(restored.written, "tuple")) "
-    text += call.isTrial ? "would be written" : restored.written == 1 ? "was written" : "were written"
-    text += ", \(restored.unchanged) unchanged"
-    if restored.leftOut > 0 {
-      text += ", \(restored.leftOut) skipped as expired or ephemeral"
+  private func take(restored end: JSONValue, _ line: [UInt8]) -> Int32 {
+    guard let written = end["written"]?.count else { return ExitCode.failure }
+    let (leftOut, damaged): (UInt64, UInt64) = (end["leftOut"]?.count ?? 0, end["damaged"]?.count ?? 0)
+    var text = "\(counted(written, "tuple")) "
+    text += call.isTrial ? "would be written" : written == 1 ? "was written" : "were written"
+    text += ", \(end["unchanged"]?.count ?? 0) unchanged"
+    if leftOut > 0 {
+      text += ", \(leftOut) skipped as expired or ephemeral"
     }
     _ = print(line, orText: text)
-    guard restored.damaged > 0 || restored.damage != nil else { return Code.done }
+    guard damaged > 0 || end["damage"]?.text != nil else { return ExitCode.success }
     var losses: [String] =
-      restored.damaged > 0 ? ["\(counted(restored.damaged, "tuple")) in it cannot be restored"] : []
-    if let damage = restored.damage {
+      damaged > 0 ? ["\(counted(damaged, "tuple")) in it cannot be restored"] : []
+    if let damage = end["damage"]?.text {
       losses.append("a part of it cannot be read at all (the file \(damage))")
     }
     complain("grapevine tuples restore: the backup is damaged: \(losses.joined(separator: ", and "))\n")
-    return Code.failed
+    return ExitCode.failure
   }
 
   /// Prints the line as it was received, or its text.
@@ -115,6 +111,6 @@ struct TuplesOutput {
   /// - Returns: The code to end with when the reader of the output has closed it.
   private func print(_ line: [UInt8], orText text: String?) -> Int32? {
     guard let bytes = call.isJSON ? line : text.map({ Array($0.utf8) }) else { return nil }
-    return write(bytes + [UInt8(ascii: "\n")]) ? nil : Code.done
+    return write(bytes + [UInt8(ascii: "\n")]) ? nil : ExitCode.success
   }
 }

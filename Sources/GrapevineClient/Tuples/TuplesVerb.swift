@@ -62,7 +62,7 @@ package enum TuplesVerb: String, CaseIterable, Sendable {
   /// The codes that the verb can end with.
   private static func codes(_ more: Int32...) -> [(code: Int32, meaning: String)] {
     TuplesCommand.exitCodes.filter {
-      ([TuplesCommand.Code.done, TuplesCommand.Code.failed, TuplesCommand.Code.usage] + more).contains(
+      ([ExitCode.success, ExitCode.failure, ExitCode.usage] + more).contains(
         $0.code)
     }
   }
@@ -92,7 +92,7 @@ package enum TuplesVerb: String, CaseIterable, Sendable {
       ),
     ],
     operands: [key], notes: "On a terminal, a newline is added if the value does not end with one.",
-    exitCodes: codes(TuplesCommand.Code.noSuchTuple),
+    exitCodes: codes(ExitCode.nothing),
     example: """
       grapevine tuples get flags/sale
       grapevine tuples get motd > motd.txt
@@ -133,7 +133,7 @@ package enum TuplesVerb: String, CaseIterable, Sendable {
 
       \(conditionNote)
       """,
-    exitCodes: codes(TuplesCommand.Code.conditionNotMet),
+    exitCodes: codes(ExitCode.condition),
     example: """
       grapevine tuples put flags/sale on --expires 2h
       grapevine tuples put motd --file motd.txt
@@ -168,14 +168,14 @@ package enum TuplesVerb: String, CaseIterable, Sendable {
       """,
     exitCodes: [
       (
-        TuplesCommand.Code.done,
+        ExitCode.success,
         "with --check: stopped by a signal, or another writer removed or replaced the tuple"
       ),
       (
-        TuplesCommand.Code.failed,
+        ExitCode.failure,
         "the agent rejected the write, or (without --check) no agent responds; the command was not run"
       ),
-      (TuplesCommand.Code.usage, "invalid command line"),
+      (ExitCode.usage, "invalid command line"),
     ],
     example: """
       grapevine tuples hold service/web/$HOSTNAME 10.0.0.4:8000 -- python3 -m http.server 8000
@@ -187,7 +187,7 @@ package enum TuplesVerb: String, CaseIterable, Sendable {
     summary: "Removes a key from the whole cluster, and prints the version of the removal.",
     options: [.agent, Readiness.option, hex, ifVersion, noWait, .agentJSON], operands: [key],
     notes: conditionNote,
-    exitCodes: codes(TuplesCommand.Code.noSuchTuple, TuplesCommand.Code.conditionNotMet),
+    exitCodes: codes(ExitCode.nothing, ExitCode.condition),
     example: "grapevine tuples remove flags/sale")
 
   private static let listTable = CommandLineTable(
@@ -236,7 +236,7 @@ package enum TuplesVerb: String, CaseIterable, Sendable {
       change.
       """,
     exitCodes: codes().map {
-      $0.code == TuplesCommand.Code.done
+      $0.code == ExitCode.success
         ? ($0.code, "SIGINT or SIGTERM was received, or the output was closed") : $0
     },
     example: """
@@ -301,7 +301,7 @@ package enum TuplesVerb: String, CaseIterable, Sendable {
       directory as tuples.sqlite, and start the first agent with that directory as --data.
       """,
     exitCodes: codes().map {
-      $0.code == TuplesCommand.Code.failed
+      $0.code == ExitCode.failure
         ? ($0.code, "failed, or some tuples of the backup are damaged; see standard error") : $0
     },
     example: """

@@ -1,7 +1,7 @@
 // The options of all commands that ask a running agent.
 
 extension Option {
-  /// The option that names the agent to ask; `MembersCommand.path(of:)` finds its socket.
+  /// The option that names the agent to ask; `AgentSearch().path(of:)` finds its socket.
   package static let agent = Option(
     name: "--agent", placeholder: "PATH|PORT", value: .text(default: ""),
     help: "The agent to connect to: its control socket, its UDP port, or unix:DIRECTORY/NUMBER",

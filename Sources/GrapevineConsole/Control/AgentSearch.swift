@@ -121,11 +121,4 @@ package struct AgentSearch {
 extension ControlPlace {
   /// Returns the sockets of running agents.
   func livingSockets() throws(ControlFailure) -> [String] { try sockets().filter { !UnixSocket.isDead($0) } }
-
-  /// Returns the socket of the only agent that runs in this directory.
-  ///
-  /// - Throws: `ControlFailure` when there is none or more than one; its text includes a remedy.
-  package func onlySocket() throws(ControlFailure) -> String {
-    try AgentSearch(places: [self], usual: nil).path(of: "")
-  }
 }

@@ -31,3 +31,18 @@ package struct ControlFailure: Error, Equatable, CustomStringConvertible {
     self.init("\(what): \(String(cString: strerror(error)))", reason: reason)
   }
 }
+
+extension JSONValue {
+  /// Parses a line that an agent has sent.
+  package init(response line: [UInt8]) throws(ControlFailure) {
+    do { self = try JSONReader.read(line[...]) } catch {
+      throw ControlFailure("the process at the socket is not an agent: its response is \(error)")
+    }
+  }
+
+  /// Returns this line of an agent, or throws the error that it reports.
+  package func unlessError() throws(ControlFailure) -> JSONValue {
+    guard let error = self["error"]?.text else { return self }
+    throw ControlFailure(saidByAgent: error, reason: self["reason"]?.text)
+  }
+}

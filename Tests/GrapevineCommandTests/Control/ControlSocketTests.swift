@@ -119,14 +119,14 @@ struct ControlSocketTests {
     let place = folder.place
     try folder.leaveDead(place.path(port: 1))
     try Data().write(to: URL(filePath: folder.path + "/other.sock"))
-    #expect(failure { _ = try place.onlySocket() }.contains("start one with 'grapevine agent'"))
+    let search = AgentSearch(places: [place], usual: nil)
+    #expect(failure { _ = try search.path(of: "") }.contains("start one with 'grapevine agent'"))
     let first = try ControlSocket.create(at: place.path(port: 20))
-    #expect(try place.onlySocket() == first.path)
-    #expect(try MembersCommand.path(of: "", in: place) == first.path)
-    #expect(try MembersCommand.path(of: "20", in: place) == first.path)
-    #expect(try MembersCommand.path(of: "./20", in: place) == "./20")
+    #expect(try search.path(of: "") == first.path)
+    #expect(try search.path(of: "20") == first.path)
+    #expect(try search.path(of: "./20") == "./20")
     let second = try ControlSocket.create(at: place.path(port: 3))
-    let text = failure { _ = try place.onlySocket() }
+    let text = failure { _ = try search.path(of: "") }
     #expect(text == "2 agents run here: choose one with --agent\n  --agent 3\n  --agent 20")
     for socket in [first, second] { close(socket.descriptor) }
   }
