@@ -5,13 +5,8 @@ import GrapevineConsole
 /// Executes `grapevine-web`, which was built into the same directory.
 package enum WebCommand {
   package static let program = SiblingProgram(
-    command: "web", name: "grapevine-web",
-    remedy:
-      "install the package grapevine-web, or build it with 'make web'")
+    command: "web", remedy: "install the package grapevine-web, or build it with 'make web'")
 
   /// The page's default address.
   package static let address = "127.0.0.1:7980"
-
-  /// Returns only when that program cannot be started.
-  package static func main(_ arguments: [String]) -> Int32 { program.run(arguments) }
 }

@@ -109,18 +109,8 @@ final class Demo {
 
   private func raiseDescriptorLimit() throws(DemoFailure) {
     let needed = 2 * options.nodes + 32
-    var limit = rlimit()
-    #if canImport(Glibc)
-      let kind = __rlimit_resource_t(RLIMIT_NOFILE.rawValue)
-    #else
-      let kind = RLIMIT_NOFILE
-    #endif
-    guard getrlimit(kind, &limit) == 0, limit.rlim_cur < rlim_t(needed) else { return }
-    guard limit.rlim_max >= rlim_t(needed) else {
-      throw .descriptors(needed: needed, limit: Int(limit.rlim_max))
-    }
-    limit.rlim_cur = rlim_t(needed)
-    guard setrlimit(kind, &limit) == 0 else { throw .system(call: "setrlimit", error: errno) }
+    OpenFiles.raiseLimit(to: rlim_t(needed))
+    guard OpenFiles.limit >= needed else { throw .descriptors(needed: needed, limit: OpenFiles.limit) }
   }
 
   // MARK: Broadcasting

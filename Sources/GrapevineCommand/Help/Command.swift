@@ -21,6 +21,11 @@ struct Command: Sendable {
     (self.name, self.summary, self.tables, self.run) = (name, summary, tables, run)
   }
 
+  /// Creates a command that executes the program `grapevine-NAME`, so that agents do not load its libraries.
+  init(separate name: String, _ summary: String, remedy: String) {
+    self.init(name, summary, []) { SiblingProgram(command: name, remedy: remedy).run($0) }
+  }
+
   /// Returns the command with a name.
   static func named(_ name: String) throws(UsageError) -> Command {
     if let command = all.first(where: { $0.name == name }) { return command }
@@ -78,18 +83,25 @@ struct Command: Sendable {
       "bridge", "Forward messages between clusters of different gossip systems", [BridgeCommand.table],
       BridgeCommand.main),
     Command(
-      "zgossip", "Run a zgossip node, which shares tuples with CZMQ nodes over ZeroMQ", [],
-      ZGossipCommand.main),
+      separate: "zgossip", "Run a zgossip node, which shares tuples with CZMQ nodes over ZeroMQ",
+      remedy:
+        "build it with 'swift build -c release --product grapevine-zgossip', or install it with 'make install'"
+    ),
     Command("top", "Show a live view of the cluster in the terminal", [TopCommand.table], TopCommand.main),
     Command(
-      "web", "Serve a web page of the cluster, and Prometheus metrics", [.web], WebCommand.main),
+      "web", "Serve a web page of the cluster, and Prometheus metrics", [.web], { WebCommand.program.run($0) }
+    ),
     Command(
       "demo", "Start a local cluster, broadcast messages, and report delivery and latency",
       [DemoCommand.table], DemoCommand.main),
     Command(
-      "simulate", "Simulate a cluster in virtual time, with packet loss, partitions and crashes", [],
-      SimulateCommand.main),
-    Command("bench", "Benchmark Grapevine on this machine", [], BenchCommand.main),
+      separate: "simulate", "Simulate a cluster in virtual time, with packet loss, partitions and crashes",
+      remedy:
+        "build it with 'swift build -c release --product grapevine-simulate', or install it with 'make install' or as the package grapevine-simulate"
+    ),
+    Command(
+      separate: "bench", "Benchmark Grapevine on this machine",
+      remedy: "on Linux, run 'make bench' or 'make install PARTS=grapevine-bench'; other systems have none"),
     Command("help", "Print this help, or the help of a command", [HelpCommand.table], HelpCommand.main),
   ]
 }

@@ -134,7 +134,7 @@ package final class ControlConnection {
       guard incoming.count <= lineLimit else {
         throw ControlFailure("the process at \(path) is not an agent: it sent an unterminated line")
       }
-      guard try read(milliseconds) else { return nil }
+      guard try receive(within: milliseconds) else { return nil }
     }
   }
 
@@ -171,7 +171,7 @@ package final class ControlConnection {
     return poll(&output, 1, milliseconds) <= 0
   }
 
-  private func read(_ milliseconds: Int32?) throws(ControlFailure) -> Bool {
+  private func receive(within milliseconds: Int32?) throws(ControlFailure) -> Bool {
     // A watch also ends when the reader of its output is gone, before there is something to write.
     var wait = [
       pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0),
@@ -190,15 +190,7 @@ package final class ControlConnection {
 
   /// Appends the available bytes to `incoming`; returns the result of read(2).
   private func readOnce() -> Int {
-    let count = scratch.withUnsafeMutableBytes { bytes in
-      #if canImport(Glibc)
-        return Glibc.read(descriptor, bytes.baseAddress, bytes.count)
-      #elseif canImport(Musl)
-        return Musl.read(descriptor, bytes.baseAddress, bytes.count)
-      #else
-        return Darwin.read(descriptor, bytes.baseAddress, bytes.count)
-      #endif
-    }
+    let count = scratch.withUnsafeMutableBytes { read(descriptor, $0.baseAddress, $0.count) }
     if count > 0 { incoming += scratch[..<count] }
     return count
   }

@@ -40,27 +40,11 @@ package enum UnixSocket {
   }
 
   package static func bind(_ descriptor: Int32, to path: String) -> Int32 {
-    withAddress(of: path) { address, length in
-      #if canImport(Glibc)
-        return Glibc.bind(descriptor, address, length)
-      #elseif canImport(Musl)
-        return Musl.bind(descriptor, address, length)
-      #else
-        return Darwin.bind(descriptor, address, length)
-      #endif
-    }
+    withAddress(of: path) { systemBind(descriptor, $0, $1) }
   }
 
   package static func connect(_ descriptor: Int32, to path: String) -> Int32 {
-    withAddress(of: path) { address, length in
-      #if canImport(Glibc)
-        return Glibc.connect(descriptor, address, length)
-      #elseif canImport(Musl)
-        return Musl.connect(descriptor, address, length)
-      #else
-        return Darwin.connect(descriptor, address, length)
-      #endif
-    }
+    withAddress(of: path) { systemConnect(descriptor, $0, $1) }
   }
 
   /// Accepts a connection, which is non-blocking and not inherited by children.
@@ -90,4 +74,14 @@ package enum UnixSocket {
   ) -> Int32 {
     -UnixPath.with(path) { body($0, $1) == 0 ? 0 : errno }
   }
+}
+
+// The system's calls, whose names the methods of `UnixSocket` hide.
+private func systemBind(_ socket: Int32, _ address: UnsafePointer<sockaddr>, _ length: socklen_t) -> Int32 {
+  bind(socket, address, length)
+}
+
+private func systemConnect(_ socket: Int32, _ address: UnsafePointer<sockaddr>, _ length: socklen_t) -> Int32
+{
+  connect(socket, address, length)
 }

@@ -3,17 +3,16 @@
 import GrapevinePlatform
 
 /// A command in a program of its own, which was built or installed into the same directory.
-package struct SiblingProgram {
+package struct SiblingProgram: Sendable {
   /// The command, such as `bench`.
   private let command: String
   /// The program's file.
-  private let name: String
+  private var name: String { "grapevine-" + command }
   /// Advice for a missing program.
   private let remedy: String
 
-  package init(command: String, name: String, remedy: String) {
+  package init(command: String, remedy: String) {
     self.command = command
-    self.name = name
     self.remedy = remedy
   }
 

@@ -113,13 +113,8 @@ package final class ChildProcess {
     -> Bool
   {
     let kept = incoming.count
-    incoming += [UInt8](repeating: 0, count: Self.bufferLimit)
-    let count = incoming.withUnsafeMutableBytes { bytes in
-      read(output, bytes.baseAddress?.advanced(by: kept), Self.bufferLimit)
-    }
-    incoming.removeLast(Self.bufferLimit - max(0, count))
-    if count == 0 || (count < 0 && errno != EAGAIN && errno != EINTR) { closeOutput() }
-    guard count > 0 else { return true }
+    incoming += readBytes()
+    guard incoming.count > kept else { return true }
     var start = 0
     while let stop = incoming[max(start, kept)...].firstIndex(of: UInt8(ascii: "\n")) {
       try body(incoming[start..<stop])
@@ -222,12 +217,8 @@ extension ChildProcess {
     posix_spawnattr_init(&attributes)
     defer { posix_spawnattr_destroy(&attributes) }
     // The child starts as a shell would start it: no signal blocked, and none ignored that this process ignores.
-    var none = sigset_t()
-    sigemptyset(&none)
+    var (none, defaults): (sigset_t, sigset_t) = (Signals.set([]), Signals.set(Signals.ofWriting))
     posix_spawnattr_setsigmask(&attributes, &none)
-    var defaults = sigset_t()
-    sigemptyset(&defaults)
-    for number in Signals.ofWriting { sigaddset(&defaults, number) }
     posix_spawnattr_setsigdefault(&attributes, &defaults)
     posix_spawnattr_setpgroup(&attributes, 0)
     let flags = POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF | (leadsGroup ? POSIX_SPAWN_SETPGROUP : 0)
