@@ -150,3 +150,8 @@ actor Batch<Work: BatchWork> {
     if isShowingProgress { Standard.showProgress(text) }
   }
 }
+
+extension Standard {
+  /// Shows a line in place on a terminal; nil removes it.
+  fileprivate static func showProgress(_ text: String?) { error("\r\u{1b}[K" + (text ?? "")) }
+}

@@ -152,11 +152,6 @@ package enum Standard {
       && ControlPlace.variable("JOURNAL_STREAM") == "\(status.st_dev):\(status.st_ino)"
   }
 
-  /// Shows a line in place on a terminal; nil removes it.
-  package static func showProgress(_ text: String?) {
-    error("\r\u{1b}[K" + (text ?? ""))
-  }
-
   /// Whether standard output was a terminal at first.
   private static let wasTerminal = isatty(1) == 1
 

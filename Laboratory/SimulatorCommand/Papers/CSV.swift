@@ -1,9 +1,9 @@
 // Comma-separated values as in RFC 4180.
 
 /// Lines of fields with commas between them.
-package enum CSV {
+enum CSV {
   /// Returns a line with its line break. Fields with a comma, a quote or a line break are quoted.
-  package static func line(_ fields: [String]) -> String { fields.map(field).joined(separator: ",") + "\r\n" }
+  static func line(_ fields: [String]) -> String { fields.map(field).joined(separator: ",") + "\r\n" }
 
   private static func field(_ text: String) -> String {
     // By scalars: a carriage return and a line feed are a single character, which equals neither.

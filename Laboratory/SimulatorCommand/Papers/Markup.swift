@@ -3,10 +3,10 @@
 import GrapevineCore
 
 /// Escaping for pages that are well-formed as XML too.
-package enum Markup {
+enum Markup {
   /// Escapes everything that would be read as markup, in elements and in quoted attributes. Control
   /// characters, which XML does not allow, become spaces.
-  package static func escaped(_ text: String) -> String {
+  static func escaped(_ text: String) -> String {
     var result = ""
     for scalar in text.unicodeScalars {
       switch scalar {
