@@ -1,6 +1,7 @@
 // The node's listening side: a ROUTER for all bound endpoints, and its clients.
 
 import GrapevineCore
+import GrapevineTransport
 import ZeroMQ
 
 /// One client of the node's listening side.
@@ -43,7 +44,7 @@ final class Listener {
   /// Clients that are remembered as not worth listening to. Chosen here; more displace the oldest.
   static let ignoredLimit = 256
 
-  init(_ settings: SocketSettings, poller: ZeroMQPoller) throws(ZeroMQError) {
+  init(_ settings: SocketSettings, poller: ReadyQueue) throws(ZeroMQError) {
     socket = try settings.socket(.router)
     try socket.setRouterMandatory(true)
     let monitor = try ZeroMQMonitor(socket)
@@ -152,7 +153,7 @@ final class Listener {
   static let tellTime: Nanoseconds = 1_000_000_000
 
   /// Ends the ROUTER.
-  func close(poller: ZeroMQPoller, linger: Int32) {
+  func close(poller: ReadyQueue, linger: Int32) {
     poller.remove(socket)
     try? socket.setLinger(milliseconds: linger)
     socket.close()

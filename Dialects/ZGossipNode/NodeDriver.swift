@@ -36,7 +36,7 @@ final class NodeDriver: EventLoopClient, @unchecked Sendable {
 
   let configuration: ZGossipNodeConfiguration
   let settings: SocketSettings
-  let poller: ZeroMQPoller
+  let poller: ReadyQueue
   let stage: Stage
   let feed: DeliveryFeed
   var engine: ZGossipEngine
@@ -79,8 +79,8 @@ final class NodeDriver: EventLoopClient, @unchecked Sendable {
   init(
     _ configuration: ZGossipNodeConfiguration, identity: MemberID, seed: UInt64, stage: Stage,
     feed: DeliveryFeed
-  ) throws(ZeroMQError) {
-    poller = try ZeroMQPoller()
+  ) throws(TransportError) {
+    poller = try ReadyQueue()
     self.configuration = configuration
     self.stage = stage
     self.feed = feed
@@ -104,7 +104,8 @@ final class NodeDriver: EventLoopClient, @unchecked Sendable {
     case .lingering(let end): return linger(until: end, now: now)
     case .running, .draining: break
     }
-    while poller.ready(mark) == ZeroMQPoller.eventLimit {}
+    // If more sockets are ready than one poll returns, the poller stays readable, and the next step follows.
+    for index in 0..<poller.look() { mark(UInt32(poller.event(index).tag)) }
     isBlocked = false
     isFull = false
     watch(now: now)
@@ -165,7 +166,7 @@ final class NodeDriver: EventLoopClient, @unchecked Sendable {
   }
 
   private func hasNews(_ socket: ZeroMQSocket?) -> Bool {
-    (try? socket?.events.contains(.readable)) ?? false
+    socket?.hasMessage ?? false
   }
 
   private func nextWait(isBusy: Bool, isPaused: Bool, now: Instant) -> EventLoopWait {

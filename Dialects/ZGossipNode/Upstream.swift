@@ -1,6 +1,7 @@
 // One connection that the node made: a DEALER, its monitor, and the time of the next attempt.
 
 import GrapevineCore
+import GrapevineTransport
 import ZeroMQ
 
 /// A server that the node is connected to, or tries to be.
@@ -39,7 +40,7 @@ final class Upstream {
   }
 
   /// Opens the sockets and connects.
-  func open(_ settings: SocketSettings, poller: ZeroMQPoller) throws(ZeroMQError) {
+  func open(_ settings: SocketSettings, poller: ReadyQueue) throws(ZeroMQError) {
     let socket = try settings.socket(.dealer)
     // Messages that wait for a connection would arrive ahead of the greeting on it.
     try socket.setImmediate(true)
@@ -85,7 +86,7 @@ final class Upstream {
   /// Closes the sockets.
   ///
   /// - Parameter linger: Milliseconds for sending waiting messages.
-  func close(poller: ZeroMQPoller, linger: Int32 = 0) {
+  func close(poller: ReadyQueue, linger: Int32 = 0) {
     isUp = false
     isReadable = false
     isMonitorReadable = false

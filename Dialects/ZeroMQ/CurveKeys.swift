@@ -85,42 +85,24 @@ public struct CurveKeys: Hashable, Sendable {
     return try CurveKeys(secret: CurveSecretKey(string(secretText)))
   }
 
-  private static func string(_ text: [CChar]) -> String {
+  fileprivate static func string(_ text: [CChar]) -> String {
     String(decoding: text.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
   }
 }
 
 /// Bytes as printable text.
 package enum Z85 {
-  private static let digits = Array(
-    "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ.-:+=^!/*?&<>()[]{}@%$#".utf8)
-
-  /// The text of bytes. Their number must be a multiple of four; a remainder is left out.
+  /// The text of bytes, whose number must be a multiple of four.
   package static func encode(_ bytes: [UInt8]) -> String {
-    var text: [UInt8] = []
-    text.reserveCapacity(bytes.count / 4 * 5)
-    for start in stride(from: 0, to: bytes.count / 4 * 4, by: 4) {
-      let word = bytes[start..<(start + 4)].reduce(UInt32(0)) { $0 << 8 | UInt32($1) }
-      for power: UInt32 in [52_200_625, 614_125, 7_225, 85, 1] { text.append(digits[Int(word / power % 85)]) }
-    }
-    return String(decoding: text, as: UTF8.self)
+    var text = [CChar](repeating: 0, count: bytes.count / 4 * 5 + 1)
+    zmq_z85_encode(&text, bytes, bytes.count)
+    return CurveKeys.string(text)
   }
 
   /// The bytes of a text; nil when it is none of Z85.
   package static func decode(_ text: String) -> [UInt8]? {
-    let characters = Array(text.utf8)
-    guard characters.count % 5 == 0 else { return nil }
-    var bytes: [UInt8] = []
-    bytes.reserveCapacity(characters.count / 5 * 4)
-    for start in stride(from: 0, to: characters.count, by: 5) {
-      var word: UInt64 = 0
-      for character in characters[start..<(start + 5)] {
-        guard let digit = digits.firstIndex(of: character) else { return nil }
-        word = word * 85 + UInt64(digit)
-      }
-      guard word <= UInt64(UInt32.max) else { return nil }
-      for shift in [24, 16, 8, 0] as [UInt64] { bytes.append(UInt8(truncatingIfNeeded: word >> shift)) }
-    }
-    return bytes
+    guard text.utf8.count % 5 == 0, !text.utf8.contains(0) else { return nil }
+    var bytes = [UInt8](repeating: 0, count: text.utf8.count / 5 * 4)
+    return zmq_z85_decode(&bytes, text) == nil ? nil : bytes
   }
 }

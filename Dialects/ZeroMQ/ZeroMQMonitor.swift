@@ -12,16 +12,12 @@ package enum ZeroMQMonitorEvent: Equatable, Sendable {
   case connecting
   /// A connection was made; the handshake follows.
   case connected
-  /// Somebody connected; the handshake follows.
-  case accepted
   /// Both ends know each other: messages flow.
   case handshakeSucceeded
   /// The connection was refused in its handshake.
   case handshakeFailed(ZeroMQHandshakeFailure)
   /// A connection is lost: that of the descriptor, which `ZeroMQSocket.sourceDescriptor` told of its messages.
   case disconnected(Int32)
-  /// A binding failed, with the error number.
-  case bindFailed(Int32)
   /// The socket is gone, and with it all that it had to send or was allowed to keep; the last event.
   case stopped
   /// Something else, by the library's number.
@@ -103,13 +99,11 @@ package final class ZeroMQMonitor {
     switch Int32(event) {
     case ZMQ_EVENT_CONNECT_DELAYED, ZMQ_EVENT_CONNECT_RETRIED: return .connecting
     case ZMQ_EVENT_CONNECTED: return .connected
-    case ZMQ_EVENT_ACCEPTED: return .accepted
     case ZMQ_EVENT_HANDSHAKE_SUCCEEDED: return .handshakeSucceeded
     case ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL: return .handshakeFailed(.system(value))
     case ZMQ_EVENT_HANDSHAKE_FAILED_AUTH: return .handshakeFailed(.refused(value))
     case ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL: return .handshakeFailed(Self.failure(value))
     case ZMQ_EVENT_DISCONNECTED: return .disconnected(value)
-    case ZMQ_EVENT_BIND_FAILED: return .bindFailed(value)
     case ZMQ_EVENT_MONITOR_STOPPED:
       isStopped = true
       return .stopped

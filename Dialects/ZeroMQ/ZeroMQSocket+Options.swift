@@ -76,29 +76,15 @@ extension ZeroMQSocket {
     try set(ZMQ_ZAP_DOMAIN, text: domain ?? "open", "ZAP domain")
   }
 
-  /// A descriptor that becomes readable when `events` may have changed.
+  /// A descriptor that becomes readable when `hasMessage` may have changed.
   ///
   /// It says so once: after it did, and after every `send` and `receive`, the state must be asked for again.
   package var descriptor: Int32 {
     get throws(ZeroMQError) { try integer(of: ZMQ_FD, "descriptor") }
   }
 
-  /// The operations that the socket is ready for.
-  package struct Events: OptionSet, Sendable {
-    /// The library's bits.
-    package let rawValue: Int32
-    /// Creates a set.
-    package init(rawValue: Int32) { self.rawValue = rawValue }
-    /// A message waits.
-    package static let readable = Events(rawValue: 1)
-    /// A message can be sent.
-    package static let writable = Events(rawValue: 2)
-  }
-
-  /// The operations that the socket is ready for now.
-  package var events: Events {
-    get throws(ZeroMQError) { Events(rawValue: try integer(of: ZMQ_EVENTS, "events")) }
-  }
+  /// Whether a message can be received now; false for a closed socket.
+  package var hasMessage: Bool { ((try? integer(of: ZMQ_EVENTS, "events")) ?? 0) & ZMQ_POLLIN != 0 }
 
   // MARK: Setting and getting
 

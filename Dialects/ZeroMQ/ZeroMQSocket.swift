@@ -105,14 +105,6 @@ package final class ZeroMQSocket {
     guard zmq_connect(handle, endpoint) == 0 else { throw .last("zmq_connect", endpoint: endpoint) }
   }
 
-  /// Ends a connection, given as it was to `connect`.
-  ///
-  /// - Throws: `noSuchEndpoint`, or another that speaks against it.
-  package func disconnect(_ endpoint: String) throws(ZeroMQError) {
-    try check(endpoint)
-    guard zmq_disconnect(handle, endpoint) == 0 else { throw .last("zmq_disconnect", endpoint: endpoint) }
-  }
-
   /// The endpoint that was bound last, with the real port; nil before.
   ///
   /// Where IPv6 is understood the library writes `[::ffff:127.0.0.1]` for 127.0.0.1, but tells monitors of connections

@@ -1,4 +1,5 @@
 import GrapevineCore
+import GrapevinePlatform
 import TestSupport
 import Testing
 import ZGossip
@@ -23,7 +24,6 @@ func has(_ node: ZGossipNode, _ key: String, _ value: String?) async -> Bool {
 /// A socket's other end that sends messages that no node of ours would.
 final class Stranger {
   let socket: ZeroMQSocket
-  private let poller: ZeroMQPoller
   /// The routing id of the receiver, on a ROUTER: the last sender.
   private var peer: [UInt8] = []
 
@@ -32,11 +32,7 @@ final class Stranger {
     try socket.setLinger(milliseconds: 0)
     try socket.setReconnect(milliseconds: 10)
     if kind == .router { try socket.setRouterMandatory(true) }
-    poller = try ZeroMQPoller()
-    try poller.add(socket, tag: 0)
   }
-
-  deinit { poller.remove(socket) }
 
   func say(_ message: ZGossipMessage) throws {
     try withUnsafeTemporaryAllocation(byteCount: 1_024, alignment: 8) { buffer in
@@ -58,7 +54,8 @@ final class Stranger {
         try peer.withUnsafeBytes { try socket.send(bytes, to: socket.kind == .router ? $0 : nil) }
       }
       if outcome == .sent { return }
-      poller.ready(within: 10) { _ in }
+      var wait = pollfd(fd: try socket.descriptor, events: Int16(POLLIN), revents: 0)
+      poll(&wait, 1, 10)
     }
     Issue.record("nothing could be sent")
   }
@@ -77,7 +74,6 @@ final class Stranger {
         if socket.kind == .router { peer = Array(socket.peer) }
         return Array(socket.message)
       }
-      poller.ready(within: 0) { _ in }
       try await Task.sleep(for: .milliseconds(2))
     }
     return nil

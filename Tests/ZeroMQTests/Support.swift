@@ -1,17 +1,16 @@
+import Foundation
 import Testing
 
 @testable import ZeroMQ
 
 /// Waits for something about some sockets to become true, for ten seconds at most.
 func eventually(_ sockets: [ZeroMQSocket], _ condition: () throws -> Bool) throws -> Bool {
-  let poller = try ZeroMQPoller()
-  for (index, socket) in sockets.enumerated() { try poller.add(socket, tag: UInt32(index)) }
-  defer { for socket in sockets { poller.remove(socket) } }
+  var waits: [pollfd] = try sockets.map { pollfd(fd: try $0.descriptor, events: Int16(POLLIN), revents: 0) }
   let end = ContinuousClock.now + .seconds(60)
   while ContinuousClock.now < end {
-    // The condition may consume an event of the poller, so the wait is short.
+    // The condition may consume a socket's signal, so the wait is short.
     if try condition() { return true }
-    poller.ready(within: 20) { _ in }
+    poll(&waits, nfds_t(waits.count), 20)
   }
   return false
 }
