@@ -53,5 +53,10 @@ package func decodeFile(_ descriptor: Int32, limit: Int) throws(TextFault) -> [U
   }
   guard text.utf8.count <= limit else { throw .tooLong(limit: limit) }
   guard !text.utf8.contains(0) else { throw .zeroByte }
-  return Array(String(text.map { $0 == "\r\n" || $0 == "\r" ? "\n" : $0 }).utf8)
+  return normalizingLineEnds(text)
+}
+
+/// Returns the UTF-8 of a text, with a line feed in place of each CRLF or CR.
+package func normalizingLineEnds(_ text: String) -> [UInt8] {
+  Array(String(text.map { $0 == "\r\n" || $0 == "\r" ? "\n" : $0 }).utf8)
 }

@@ -39,7 +39,7 @@ struct FileTextTests {
   }
 
   @Test func `a pipe is UTF-8, and has the same limit`() throws {
-    #expect(try read(Array("\u{feff}ü".utf8), isPipe: true) == "ü")
+    #expect(try read(Array("\u{feff}# a\rü\r\n".utf8), isPipe: true) == "# a\nü\n")
     #expect(try read([0xff, 0xfe, 0x61, 0], isPipe: true).contains("not UTF-8"))
     #expect(try read(Array(repeating: 0x61, count: 65), isPipe: true).contains("more than 64 bytes"))
   }

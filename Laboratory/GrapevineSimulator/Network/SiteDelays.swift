@@ -138,7 +138,7 @@ extension SiteDelays {
     guard header.count == count else {
       throw line.error("found \(header.count) names; allowed are \(count), one for each delay of a line")
     }
-    guard names.isEmpty || names == header else {
+    guard names.isEmpty || names.map({ $0.lowercased() }) == header.map({ $0.lowercased() }) else {
       throw line.error("found a header that differs from the names of the lines; allowed are the same names")
     }
     guard Set(header).count == count, !header.contains("") else {

@@ -42,10 +42,10 @@ package func readText(_ path: String, limit: Int) throws(FileFailure) -> [UInt8]
   guard bytes.count <= limit else {
     throw FileFailure(reason: "which " + TextFault.tooLong(limit: limit).text)
   }
-  guard String(validating: bytes, as: UTF8.self) != nil else {
+  guard let text = String(validating: bytes.trimmingPrefix("\u{feff}".utf8), as: UTF8.self) else {
     throw FileFailure(reason: "which is a stream that is not UTF-8: convert it with iconv")
   }
-  return Array(bytes.trimmingPrefix("\u{feff}".utf8))
+  return normalizingLineEnds(text)
 }
 
 private func openFile(_ path: String) throws(FileFailure) -> Int32 {
