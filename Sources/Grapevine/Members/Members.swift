@@ -134,8 +134,7 @@ public struct Members: Sendable {
   /// Removes a failed or departed member from the member lists of the whole cluster, for example after you
   /// retire a machine.
   ///
-  /// If the member turns out to be alive, it is listed again. Members built from commit 1868684 continue to
-  /// list it for as long as they remember it.
+  /// If the member turns out to be alive, it is listed again.
   ///
   /// - Throws: `ForgetError` if the member was not removed, or `CancellationError`.
   public func forget(_ id: StableID) async throws {

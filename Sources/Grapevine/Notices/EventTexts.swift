@@ -22,7 +22,7 @@ extension Event: CustomStringConvertible {
       "neighbour up: \(who(member, endpoint))"
     case .neighbourDown(let member, let endpoint, let loss):
       "neighbour down: \(who(member, endpoint)) (\(loss.words))"
-    case .joinFailed: "joining failed: no contact let this node in"
+    case .joinFailed: "joining failed: no seed let this node in"
     case .versionMismatch(let endpoint):
       "\(endpoint.text) speaks another version of the protocol"
     case .gap(let origin, let first, let last, let missing, _):

@@ -59,28 +59,9 @@ struct ListReadinessTests {
     return members
   }
 
-  /// Rewrites the COMPARED messages of these members as 0.8.0 sends them, without suspected members in the count.
-  private func countAsRelease8(_ members: [Member]) {
-    world.route = { packet in
-      guard let sender = members.first(where: { $0.endpoint == packet.source }),
-        case .compared(let bits, let next, 1...)? = messages(in: packet.bytes, sender: 1)?.last,
-        let slot = sender.node.links.up.first(where: { sender.node.links[$0].endpoint == packet.destination })
-      else { return packet }
-      let alive = UInt64(sender.node.membership.table.counts.alive)
-      let ending = bytes(of: [.compared(bits: bits, next: next, members: alive)])
-      var packet = packet
-      packet.bytes = linkFrame(
-        packet.bytes.dropFirst(Frame.linkHeader).dropLast(ending.count) + ending,
-        number: UInt16(packet.bytes[5]) << 8 | UInt16(packet.bytes[6]), key: sender.node.links[slot].sendKey)
-      return packet
-    }
-  }
-
-  @Test(arguments: [false, true], [false, true])
-  func `a ready newcomer has a suspected member and its tuple`(isAmongRelease8: Bool, isRestart: Bool) throws
-  {
+  @Test(arguments: [false, true])
+  func `a ready newcomer has a suspected member and its tuple`(isRestart: Bool) throws {
     let members = try suspectLast(of: 4)
-    if isAmongRelease8 { countAsRelease8(members) }
     let newcomer = try world.add(9, configuration: World.tuples)
     if isRestart { newcomer.node.recall(members[0].node.memberSnapshot) }
     world.join(newcomer, [members[0].endpoint])
@@ -94,7 +75,7 @@ struct ListReadinessTests {
     #expect(newcomer.node.membership.table.livingCount == 5 && newcomer.node.tupleCount == 1)
   }
 
-  @Test func `a ready member counts suspects, so that newcomers of earlier releases wait too`() throws {
+  @Test func `a ready member counts suspects, so that newcomers wait for them`() throws {
     let members = try suspectLast(of: 4)
     let newcomer = try world.add(9, configuration: World.tuples)
     world.join(newcomer, [members[0].endpoint])
