@@ -11,20 +11,20 @@ extension Node {
     }
     order.topics.forEachFill(body)
     guard let rules = configuration.tuples else { return }
+    // Tombstones do not count, because they make way for tuples.
+    let needed: (keys: Int, bytes: Int, memory: Int) = tuples.table.sizeWithoutTombstones
     body(
       TableFill(
-        "tuples", used: tuples.table.count, of: rules.capacity,
-        remedy: tuples.table.tombstoneCount > tuples.table.visibleCount
-          ? "most are tombstones of removed tuples: reuse keys, or raise tuples.capacity (--tuple-limit) on all members"
-          : "remove tuples, or raise tuples.capacity (--tuple-limit) on all members"))
+        "tuples", used: needed.keys, of: rules.capacity,
+        remedy: "remove tuples, or raise tuples.capacity (--tuple-limit) on all members"))
     body(
       TableFill(
-        "tupleBytes", used: tuples.table.contentBytes, of: rules.bytes,
+        "tupleBytes", used: needed.bytes, of: rules.bytes,
         remedy: "remove tuples, or raise tuples.bytes (--tuple-bytes) on all members"))
     guard let budget = configuration.memoryBudget else { return }
     body(
       TableFill(
-        "tupleMemory", used: tuples.table.liveBytes * (configuration.hasStore ? 2 : 1), of: budget,
+        "tupleMemory", used: needed.memory * (configuration.hasStore ? 2 : 1), of: budget,
         remedy: "remove tuples, or raise memoryBudget (--memory)"))
   }
 }

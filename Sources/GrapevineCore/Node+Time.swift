@@ -43,7 +43,7 @@ extension Node {
     deadline = min(deadline, min(broadcasts.nextDeadline, order.nextDeadline))
     deadline = min(deadline, min(min(phaseDeadline, heirs.askAt), lane.isAwake ? lane.nextDeadline : .never))
     deadline = min(deadline, min(min(history.deadline, meetings.deadline), broadcasts.window.waits.deadline))
-    deadline = min(deadline, min(slowness.relay.retryAt, links.search.deadline))
+    deadline = min(deadline, min(slowness.relay.retryAt, links.search.deadline), tupleFlushDeadline)
     if hasRareTimers {
       for slot in links.up { deadline = min(deadline, timers(slot).deadline) }
     } else {

@@ -343,7 +343,7 @@ package enum AgentCommand {
       help: "The maximum size of a message to send or receive"),
     Option(
       name: "--tuple-limit", placeholder: "N", value: .integer(16...1 << 24, default: TupleRules().capacity),
-      help: "The maximum number of tuples, including tombstones of removed keys. Further tuples are rejected"),
+      help: "The maximum number of tuples. Further tuples are rejected"),
     Option(
       name: "--tuple-bytes", placeholder: "BYTES",
       value: .integer(64 << 10...4 << 30, default: TupleRules().bytes),

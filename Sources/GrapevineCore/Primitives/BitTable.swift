@@ -32,6 +32,16 @@ struct BitTable: ~Copyable {
     return true
   }
 
+  /// Returns the least number from `start` on.
+  func first(from start: Int) -> Int? {
+    var mask: UInt64 = .max << UInt64(start & 63)
+    for index in min(start >> 6, words.count)..<words.count {
+      if words[index] & mask != 0 { return index << 6 + (words[index] & mask).trailingZeroBitCount }
+      mask = .max
+    }
+    return nil
+  }
+
   /// Removes and returns the least number.
   mutating func takeFirst() -> Int? {
     guard count > 0 else { return nil }

@@ -35,7 +35,7 @@ extension Node {
     // Others act on this node's ephemeral tuples, such as its offer of a role, so they must not be left with an outdated one.
     if lifetime != .ephemeral || !tuples.isOwnEphemeral(key) { try checkClock() }
     let record = try tuples.compose(
-      value, at: key, lifetime: lifetime, if: condition, now: now, changes: effects.changes)
+      value, at: key, lifetime: lifetime, if: condition, now: now, changes: &effects.changes)
     try write(record, now: now, into: &effects)
     return record.version
   }
@@ -50,7 +50,7 @@ extension Node {
     try checkTuples()
     try checkClock()
     var record: TupleRecord = try tuples.compose(
-      value, at: key, lifetime: .ephemeral, if: condition, now: now, changes: effects.changes)
+      value, at: key, lifetime: .ephemeral, if: condition, now: now, changes: &effects.changes)
     tuples.backdate(&record, toFollow: last)
     try write(record, now: now, into: &effects)
     return record.version
@@ -69,7 +69,7 @@ extension Node {
     // An ephemeral tuple must not outlive its holder, and the removal follows this node's own write on any clock.
     if !tuples.isOwnEphemeral(key) { try checkClock() }
     guard
-      let record = try tuples.composeRemoval(at: key, if: condition, now: now, changes: effects.changes)
+      let record = try tuples.composeRemoval(at: key, if: condition, now: now, changes: &effects.changes)
     else { return nil }
     try write(record, now: now, into: &effects)
     return record.version
@@ -89,7 +89,7 @@ extension Node {
     try checkTuples()
     tuples.writers.fill(membership.table)
     return try stored.withRecord { record throws(TupleError) in
-      guard try tuples.checkMerge(stored, record, now: now, changes: effects.changes) else { return false }
+      guard try tuples.checkMerge(stored, record, now: now, changes: &effects.changes) else { return false }
       if let tombstone = tuples.proof(against: record, now: now) {
         // The other cluster learns of the removal from its tombstone.
         _ = tuples.take(tombstone, isProof: true, now: now, counters: &counters, into: &effects.changes)
@@ -204,21 +204,22 @@ extension Node {
   private mutating func write(
     _ record: TupleRecord, isHeard: Bool = true, isOwn: Bool = true, now: Instant, into effects: inout Effects
   ) throws(TupleError) {
-    if lifecycle == .connected, isHeard {
-      do throws(BroadcastError) {
-        try broadcast(system: tuples.message(record), now: now)
-      } catch {
-        throw .wouldBlock
-      }
-    }
+    let mustQueue: Bool = lifecycle == .connected && isHeard && !broadcastAtOnce(record, now: now)
+    // A record of an existing key may borrow the table's bytes, which move when it is applied.
+    let old: Int? = mustQueue ? tuples.table.find(record.key) : nil
+    guard !mustQueue || tuples.outbox.hasRoom(for: old) else { throw .wouldBlock }
     // The record is newer than the present one, and there is room: both were checked when it was made.
     _ = tuples.take(record, isOwn: isOwn, now: now, counters: &counters, into: &effects.changes)
     if isOwn { counters.tuplesWritten &+= 1 }
+    guard mustQueue, let place = old ?? tuples.table.find(record.key) else { return }
+    tuples.queueBroadcast(of: place)
+    flushTuples(now: now)
   }
 
   /// Does the due work for tuples.
   @inline(__always)
   mutating func advanceTuples(now: Instant, into effects: inout Effects) {
+    if !tuples.outbox.isEmpty { flushTuples(now: now) }
     guard tuples.isEnabled, lifecycle != .connected || tuples.isDue(membership.table, now: now) else {
       return
     }

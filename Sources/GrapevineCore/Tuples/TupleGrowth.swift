@@ -38,9 +38,10 @@ extension Tuple {
 extension Node {
   /// Returns what writing a tuple would add to the map.
   package func growth(by tuple: Tuple) -> TupleGrowth {
-    tuples.table.growth(units: tuple.units, at: tuple.key.withUnsafeBytes { tuples.table.find($0) })
+    tuples.table.growthWithoutTombstones(
+      units: tuple.units, at: tuple.key.withUnsafeBytes { tuples.table.find($0) })
   }
 
   /// Whether the map has room for so much at present.
-  package func hasRoom(for growth: TupleGrowth) -> Bool { tuples.table.hasRoom(for: growth) }
+  package func hasRoom(for growth: TupleGrowth) -> Bool { tuples.table.hasRoomWithoutTombstones(for: growth) }
 }

@@ -1,7 +1,7 @@
 // Hands over tuples that nobody else has, before a node leaves.
 //
-// Short tuples are sent as broadcasts, which a leaving node hands over anyway. Long values are fetched after
-// that, and a burst of writes is repaired by comparing maps. Neighbours that are not ready also lack what
+// Writes are sent as broadcasts, which a leaving node hands over anyway. But a broadcast may have left the log, and
+// neighbours that are not ready also lack what
 // others wrote. So a node compares once more before it leaves if it has written since it last agreed with a
 // neighbour, or if no neighbour is ready.
 

@@ -40,4 +40,6 @@ extension TupleLink {
   var partTime: Nanoseconds { max(pathTime, 40_000_000) }
   /// For the next piece of a value that is sent unasked. Chosen here: messages go first on a full link.
   var pieceTime: Nanoseconds { max(pathTime, 250_000_000) }
+  /// For the next piece of a broadcast value. The broadcast repairs its own losses, which may take several attempts.
+  var broadcastTime: Nanoseconds { 4 * answerTime }
 }

@@ -93,7 +93,8 @@ extension TupleMap {
     case MessageKind.partsWanted:
       try outgoing.onQuestion(&cursor, from: slot)
     case MessageKind.part, MessageKind.value:
-      try onValue(kind, &cursor, from: slot, now: now, counters: &counters, into: &changes)
+      onValue(
+        try ValuePiece(kind: kind, from: &cursor), from: slot, now: now, counters: &counters, into: &changes)
       return true
     case MessageKind.removalSummary...MessageKind.removed:
       return try onRemovals(kind, &cursor, from: slot, now: now)
@@ -122,7 +123,7 @@ extension TupleMap {
     let (start, around) = (writer.count, circumstances)
     comparison.writeQuestion(slot, sketch.symbols, to: &writer)
     streams.writeQuestion(slot, to: &writer)
-    incoming.writeQuestions(slot, to: &writer, timeout: links[slot].partTime, now: now)
+    incoming.writeQuestions(slot, to: &writer)
     comparison.writeFetch(slot, table, incoming, around, to: &writer, until: now + links[slot].answerTime)
     removals.writeQuestion(slot, to: &writer, timeout: links[slot].answerTime, now: now)
     return writer.count > start
@@ -159,7 +160,16 @@ extension TupleMap {
           counters.tuplesRefusedClock &+= 1
           break
         }
-        receive(record, apart, from: slot, now: now, counters: &counters, into: &changes)
+        guard let hash = apart?.hash, cursor.remaining > 0 else {
+          receive(record, apart, from: slot, now: now, counters: &counters, into: &changes)
+          break
+        }
+        let offset: Int = Int(truncatingIfNeeded: try cursor.readVariable(in: 0...0xff_ffff))
+        let piece: UnsafeRawBufferPointer = try cursor.readBytes(UInt64(cursor.remaining))
+        guard hasBuffer(for: hash) else { return false }
+        if receive(record, apart, from: slot, hasPiece: true, now: now, counters: &counters, into: &changes) {
+          onBroadcastPiece(piece, at: offset, of: hash, now: now, counters: &counters, into: &changes)
+        }
       default: break
       }
     } catch {
@@ -182,23 +192,33 @@ extension TupleMap {
 
   /// Applies a received record, or starts to fetch its value.
   ///
-  /// - Parameter isRepair: Whether it is from a neighbour's map, and not from a broadcast.
+  /// - Parameters:
+  ///   - isRepair: Whether it is from a neighbour's map, and not from a broadcast.
+  ///   - hasPiece: Whether it is from one of several broadcasts that carry its value.
   /// - Returns: Whether it is useful: it was applied, or will be once its value is received or there is room.
   @discardableResult
   mutating func receive(
     _ record: TupleRecord, _ apart: (hash: UInt64, length: Int)?, from slot: Int, isRepair: Bool = false,
+    hasPiece: Bool = false,
     now: Instant, counters: inout Counters, into changes: inout ChangeBuffer
   ) -> Bool {
     if let tombstone = proof(against: record, now: now) {
       // A member that is not ready fetches the removed keys, and drops the tuple by itself.
       guard links[slot].isReady || isReplica || !isRepair else { return false }
-      return take(tombstone, isProof: true, now: now, counters: &counters, into: &changes) == .taken
+      let reception: Reception = take(tombstone, isProof: true, now: now, counters: &counters, into: &changes)
+      // Send it at once: a remade tombstone may be released again before the next comparison.
+      if isRepair, let place = table.find(record.key) {
+        streams.want(table[place].hash, on: slot)
+        comparison.settle(apart?.hash ?? record.hash)
+      }
+      return reception == .taken
     }
     guard let apart else {
-      switch take(record, now: now, counters: &counters, into: &changes) {
-      case .taken, .deferred: return true
-      case .stale, .refused: return false
+      let reception: Reception = take(record, now: now, counters: &counters, into: &changes)
+      if isRepair, comparison.isExchanging, reception == .taken || reception == .stale {
+        comparison.settle(record.hash)
       }
+      return reception == .taken || reception == .deferred
     }
     guard apart.length <= rules.valueLimit else {
       counters.tuplesRefusedSize &+= 1
@@ -211,13 +231,17 @@ extension TupleMap {
     }
     if let place = table.find(record.key), !isNews(record, apart.hash, at: place) {
       counters.tuplesStale &+= 1
+      comparison.settle(apart.hash)
       return false
     }
-    let isSent = isRepair && links[slot].takesValues
-    incoming.want(
-      record, hash: apart.hash, length: apart.length, from: slot, isSent: isSent,
-      deadline: now + (isSent ? links[slot].pieceTime : links[slot].partTime))
-    return true
+    let (supply, timeout): (IncomingValues.Supply, Nanoseconds) =
+      hasPiece
+      ? (.broadcast, links[slot].broadcastTime)
+      : isRepair && links[slot].takesValues
+        ? (.following, links[slot].pieceTime) : (.request, links[slot].partTime)
+    return incoming.want(
+      record, hash: apart.hash, length: apart.length, from: slot, by: supply, isRepair: isRepair,
+      deadline: now + timeout)
   }
 
   /// Handles records from a neighbour: replies, tuples that we lack, or its whole map.
@@ -309,7 +333,7 @@ extension TupleMap {
     }
     if clock.accepts(theirs.sharedAt, now), dates.didHear(theirs.sharedAt) {
       // Tombstones that they have dropped by that date must not be sent to them again.
-      if table.tombstoneCount > 0, dropNext == nil { dropNext = 0 }
+      if table.tombstoneCount > 0, release.dropNext == nil { release.dropNext = 0 }
     }
     let isBehind = mustYield(to: theirs, now: now)
     if isAnswer && !(mayYield && dates.isAhead(of: theirs)) || isBehind {

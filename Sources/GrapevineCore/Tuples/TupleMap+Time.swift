@@ -26,7 +26,7 @@ extension TupleMap {
     retrySummaries(up, now: now)
     guard now >= syncAt else { return }
     syncAt = now + jittered(rules.syncInterval.asNanoseconds)
-    if table.tombstoneCount > 0 { dropNext = 0 }
+    if table.tombstoneCount > 0 { release.dropNext = 0 }
     makeRoom(now: now)
     if hasContent, let slot = generator.slot(of: up) { askSummary(slot, at: now) }
   }
@@ -48,7 +48,7 @@ extension TupleMap {
   /// - Parameter asked: Messages that were due by then are known to wait for their links.
   func nextDeadline(up: SlotSet, asked: Instant? = nil) -> Instant {
     guard isEnabled else { return .never }
-    if sketch.symbols.isGrowing || writers.isDirty || comparison.mustYieldAll || dropNext != nil {
+    if sketch.symbols.isGrowing || writers.isDirty || comparison.mustYieldAll || release.dropNext != nil {
       return Instant()
     }
     var deadline = min(
@@ -152,18 +152,18 @@ extension TupleMap {
 
   /// Continues to discard memories of removals that have done their work.
   mutating func dropTombstones(counters: inout Counters, into changes: inout ChangeBuffer) {
-    guard let start = dropNext else { return }
+    guard let start = release.dropNext else { return }
     let end = min(start + Self.slice, table.placesUsed)
     for place in start..<max(start, end) where !table[place].isFree {
       guard table.traits(place).contains(.tombstone), isForgotten(TupleClock(bits: table[place].clock)) else {
         continue
       }
       guard release(at: place, into: &changes) else {
-        dropNext = place
+        release.dropNext = place
         return
       }
       counters.tombstonesDropped &+= 1
     }
-    dropNext = end < table.placesUsed ? end : nil
+    release.dropNext = end < table.placesUsed ? end : nil
   }
 }

@@ -6,7 +6,7 @@ extension TupleMap {
   /// - Throws: `TupleError`; nothing changed but the clock, which only advances.
   mutating func compose(
     _ value: UnsafeRawBufferPointer, at key: UnsafeRawBufferPointer, lifetime: TupleLifetime,
-    if condition: TupleCondition?, lag: Duration = .zero, now: Instant, changes: borrowing ChangeBuffer
+    if condition: TupleCondition?, lag: Duration = .zero, now: Instant, changes: inout ChangeBuffer
   ) throws(TupleError) -> TupleRecord {
     guard key.count <= Self.keyLimit else { throw .keyTooLong(limit: Self.keyLimit) }
     guard value.count <= rules.valueLimit else { throw .valueTooLong(limit: rules.valueLimit) }
@@ -30,7 +30,7 @@ extension TupleMap {
       if case .renewed = lifetime { (record.traits, record.lifetime) = ([.timed, .renewed], milliseconds) }
       record.expiresAt = record.clock.milliseconds + milliseconds
     }
-    try checkRoom(for: record, at: place, changes)
+    try checkRoom(for: record, at: place, &changes)
     return record
   }
 
@@ -40,7 +40,7 @@ extension TupleMap {
   /// Returns the record of a removal; nil when there is nothing to remove.
   mutating func composeRemoval(
     at key: UnsafeRawBufferPointer, if condition: TupleCondition?, now: Instant,
-    changes: borrowing ChangeBuffer
+    changes: inout ChangeBuffer
   ) throws(TupleError) -> TupleRecord? {
     guard key.count <= Self.keyLimit else { throw .keyTooLong(limit: Self.keyLimit) }
     let found = table.find(key)
@@ -50,7 +50,7 @@ extension TupleMap {
       key: key, value: UnsafeRawBufferPointer(start: nil, count: 0), clock: next(after: place, now),
       writer: identity,
       traits: .tombstone)
-    try checkRoom(for: record, at: place, changes)
+    try checkRoom(for: record, at: place, &changes)
     return record
   }
 
@@ -107,23 +107,18 @@ extension TupleMap {
     }
   }
 
-  private func checkRoom(
-    for record: TupleRecord, at place: Int?, _ changes: borrowing ChangeBuffer
+  private mutating func checkRoom(
+    for record: TupleRecord, at place: Int?, _ changes: inout ChangeBuffer
   ) throws(TupleError) {
-    guard changes.hasRoom(for: record.key.count + record.value.count) else { throw .wouldBlock }
-    guard table.hasRoom(for: record, at: place) else { throw .full }
+    let obstacle: Reception? = evictTombstones(for: record, at: place, into: &changes)
+    guard obstacle != .refused else { throw .full }
+    guard obstacle == nil, changes.hasRoom(for: record.key.count + record.value.count) else {
+      throw .wouldBlock
+    }
   }
 
-  /// Encodes the record as a broadcast; valid until the next one.
-  func message(_ record: TupleRecord) -> UnsafeRawBufferPointer {
-    let bytes = UnsafeMutableRawBufferPointer(start: scratch.pointer(at: 0), count: scratch.count)
-    var writer = Writer(bytes)
-    writer.write(UInt8(0))
-    writer.write(SystemMessage.tuple)
-    let isApart = isApart(record)
-    record.write(to: &writer, origin: identity, apart: isApart ? record.hash : nil)
-    return writer.written(from: 0)
-  }
+  /// Queues the broadcast of the tuple at an index.
+  mutating func queueBroadcast(of place: Int) { outbox.add(place, of: table) }
 
   /// Whether the value of a record is sent separately.
   func isApart(_ record: TupleRecord) -> Bool { record.length(isApart: false) > recordLimit }
@@ -146,8 +141,8 @@ extension TupleMap {
   /// Checks whether a version from elsewhere is new here and can be accepted.
   ///
   /// - Throws: `TupleError` when it is new and cannot.
-  func checkMerge(
-    _ stored: StoredTuple, _ record: TupleRecord, now: Instant, changes: borrowing ChangeBuffer
+  mutating func checkMerge(
+    _ stored: StoredTuple, _ record: TupleRecord, now: Instant, changes: inout ChangeBuffer
   ) throws(TupleError) -> Bool {
     guard record.key.count <= Self.keyLimit else { throw .keyTooLong(limit: Self.keyLimit) }
     guard record.value.count <= rules.valueLimit else { throw .valueTooLong(limit: rules.valueLimit) }
@@ -156,7 +151,7 @@ extension TupleMap {
     guard clock.accepts(record.clock, now), isNews(record, record.hash, at: place),
       RemovedKeys.entry(in: stored) == nil
     else { return false }
-    try checkRoom(for: record, at: place, changes)
+    try checkRoom(for: record, at: place, &changes)
     return true
   }
 }

@@ -11,7 +11,7 @@ struct TupleMap: ~Copyable {
   let rules: TupleRules
   let identity: UInt64
   let ablations: Ablations
-  /// The longest record that travels whole; the value of a longer one is fetched apart.
+  /// The longest record that travels whole; the value of a longer one travels in pieces.
   let recordLimit: Int
   let horizon: UInt64
 
@@ -33,8 +33,6 @@ struct TupleMap: ~Copyable {
   var writers: TupleWriters
   var dates: SharedDates
   var release: TombstoneRelease = TombstoneRelease()
-  /// The index at which the search for tombstones to discard continues; nil while there is none.
-  var dropNext: Int?
   var handover: TupleHandover = TupleHandover()
   /// Whether this node has the tuples of its cluster.
   var readiness = TupleReadiness()
@@ -52,8 +50,7 @@ struct TupleMap: ~Copyable {
   var streams: TupleStreams
   var incoming: IncomingValues
   var outgoing: OutgoingValues
-  /// A record that is being broadcast.
-  let scratch: FixedTable<UInt8>
+  var outbox: TupleOutbox
   var generator: Generator
   /// New versions, and the links that get them at once; empty on a node, which broadcasts its writes.
   var news: TupleNews
@@ -64,7 +61,7 @@ struct TupleMap: ~Copyable {
       identity: identity, rules: configuration.tuples, links: configuration.linkSlots,
       members: configuration.membership?.capacity ?? 0,
       recordLimit: configuration.payloadLimit - SystemMessage.header,
-      scratch: Self.keyLimit + configuration.datagramLimit, isPaged: configuration.pagesRemovedKeys,
+      payloadLimit: configuration.payloadLimit, isPaged: configuration.pagesRemovedKeys,
       ablations: configuration.ablations, seed: seed)
   }
 
@@ -73,12 +70,12 @@ struct TupleMap: ~Copyable {
   /// - Parameters:
   ///   - rules: Nil for none.
   ///   - members: The capacity of the list of members; 0 when there is none.
-  ///   - scratch: Bytes for a record that is being broadcast.
+  ///   - payloadLimit: The size of the longest broadcast; 0 when writes are not broadcast.
   ///   - news: News remembered for slow links; 0 when they travel otherwise.
   ///   - isPaged: Whether the driver takes the removed keys in pages.
   init(
     identity: MemberID, rules wanted: TupleRules?, links slots: Int, members: Int, recordLimit: Int,
-    scratch: Int, news: Int = 0, isPaged: Bool = true, ablations: Ablations = [], seed: UInt64
+    payloadLimit: Int, news: Int = 0, isPaged: Bool = true, ablations: Ablations = [], seed: UInt64
   ) {
     isEnabled = wanted != nil
     var rules = wanted ?? TupleRules()
@@ -108,7 +105,7 @@ struct TupleMap: ~Copyable {
     streams = TupleStreams(links: used)
     incoming = IncomingValues(valueLimit: rules.valueLimit, links: used)
     outgoing = OutgoingValues(links: used)
-    self.scratch = FixedTable(count: isEnabled ? scratch : 0)
+    outbox = TupleOutbox(rules, payloadLimit: isEnabled ? payloadLimit : 0)
     self.news = TupleNews(size: news, places: rules.capacity, links: slots)
   }
 
@@ -159,13 +156,14 @@ struct TupleMap: ~Copyable {
       + TupleTimers.bytes(capacity: rules.capacity)
       + TupleRenewals.bytes(capacity: rules.capacity) + Removals.bytes(capacity: rules.capacity, links: links)
     let comparisons =
-      MapSketch.bytes(limit: rules.symbolLimit, links: links) + SketchDecoder.bytes(limit: rules.symbolLimit)
+      MapSketch.bytes(limit: rules.symbolLimit, links: links)
+      + TupleComparison.bytes(symbolLimit: rules.symbolLimit)
       + TupleStreams.bytes(links: links) + NeighbourClocks.bytes(links: links) + links
       * MemoryLayout<TupleLink>.stride
     let values =
       IncomingValues.bytes(valueLimit: rules.valueLimit, links: links) + OutgoingValues.bytes(links: links)
     return tuples + comparisons + values + TupleWriters.bytes(capacity: members)
-      + keyLimit + configuration.datagramLimit
+      + TupleOutbox.bytes(rules, payloadLimit: configuration.payloadLimit)
   }
 }
 
@@ -206,13 +204,19 @@ extension TupleMap {
       counters.tuplesStale &+= 1
       return .stale
     }
-    guard changes.hasRoom(for: record.key.count + record.value.count) else {
+    let isForeignRemoval = !isOwn && !isRecalled && place == nil && record.traits.contains(.tombstone)
+    // Full maps would otherwise evict each other's tombstones in every comparison.
+    if isForeignRemoval, !isProof, mayEvict, !table.hasRoom(for: record, at: nil) {
+      removals.insert(RemovedKey(key: record.key, weight: 1, date: record.clock))
+      return .stale
+    }
+    let obstacle: Reception? = isRecalled ? nil : evictTombstones(for: record, at: place, into: &changes)
+    guard obstacle != .deferred, changes.hasRoom(for: record.key.count + record.value.count) else {
       news.hasLost = true
       return .deferred
     }
-    // Removals of unknown keys from other members may fill half of the table.
-    let isForeignRemoval = !isOwn && !isRecalled && place == nil && record.traits.contains(.tombstone)
-    let exceedsShare = isForeignRemoval && table.tombstoneCount >= rules.capacity / 2
+    // Replicas cannot evict tombstones, so removals of unknown keys may fill only half of their table.
+    let exceedsShare = isReplica && isForeignRemoval && table.tombstoneCount >= rules.capacity / 2
     guard table.hasRoom(for: record, at: place), !exceedsShare else {
       counters.tuplesRefusedFull &+= 1
       notices.didLackRoom(for: record)
@@ -276,6 +280,7 @@ extension TupleMap {
     let weight = removals.weight(of: record, replacing: old, in: table, isReady: readiness.isReached)
     if let old {
       sketch.remove(table[old].hash, at: old)
+      if !isReplica { streams.didReplace(table[old].hash, at: old) }
       if table.traits(old).contains(.timed) { timers.remove(old, of: table) }
     }
     let place = table.put(record, hash: hash, keyHash: keyHash, at: old)

@@ -2,7 +2,7 @@
 
 /// The settings for tuples, the key-value pairs of the replicated map.
 public struct TupleRules: Sendable, Equatable {
-  /// The maximum number of tuples, including the tombstones of removed tuples; 16 to 2^24.
+  /// The maximum number of tuples; 16 to 2^24.
   ///
   /// At the limit, the node refuses new tuples and counts them. Default: 262,144, which needs 28 MiB for the
   /// smallest tuples.

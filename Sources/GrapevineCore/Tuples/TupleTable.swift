@@ -20,7 +20,9 @@ struct TupleTable: ~Copyable {
   private(set) var placesUsed = 0
   /// The number of entries in use, tombstones included.
   private(set) var count = 0
-  private(set) var tombstoneCount = 0
+  /// The entries that are tombstones, and their units in the arena.
+  private var tombstones: BitTable
+  private var tombstoneUnits: Int = 0
   /// The number of hidden tuples, whose writers have departed.
   private(set) var hiddenCount = 0
   private(set) var ephemeralCount = 0
@@ -30,6 +32,7 @@ struct TupleTable: ~Copyable {
   init(capacity: Int, bytes: Int, secret: SecretKey) {
     entries = FixedTable(count: capacity)
     arena = TupleArena(bytes: bytes)
+    tombstones = BitTable(limit: capacity)
     byteLimit = bytes
     entryBytes = Self.entryBytes(capacity: capacity)
     byKey = GrowingIndex(capacity: capacity)
@@ -42,9 +45,15 @@ struct TupleTable: ~Copyable {
   static func bytes(capacity: Int, bytes: Int) -> Int {
     capacity * MemoryLayout<TupleEntry>.stride + TupleArena.bytes(bytes) + 2
       * GrowingIndex.bytes(capacity: capacity) + TuplePrefixIndex.bytes(capacity: capacity)
+      + BitTable.bytes(limit: capacity)
   }
 
   static func entryBytes(capacity: Int) -> Int { bytes(capacity: capacity, bytes: 0) / max(1, capacity) }
+
+  var tombstoneCount: Int { tombstones.count }
+
+  /// Returns the next tombstone from an index on, continuing at the table's start.
+  func tombstone(from place: Int) -> Int? { tombstones.first(from: place) ?? tombstones.first(from: 0) }
 
   /// The number of tuples that are neither tombstones nor hidden.
   var visibleCount: Int { count - tombstoneCount - hiddenCount }
@@ -59,6 +68,12 @@ struct TupleTable: ~Copyable {
 
   /// The memory that the table needs for its tuples.
   var liveBytes: Int { count * entryBytes + contentBytes }
+
+  /// The entries, the bytes of keys and values, and the memory that would remain if all tombstones were released.
+  var sizeWithoutTombstones: (keys: Int, bytes: Int, memory: Int) {
+    let (keys, bytes): (Int, Int) = (count - tombstoneCount, contentBytes - tombstoneUnits * TupleArena.unit)
+    return (keys, bytes, keys * entryBytes + bytes)
+  }
 
   /// The memory that the table has touched.
   var residentBytes: Int { placesUsed * entryBytes + arena.touchedUnits * TupleArena.unit }
@@ -186,17 +201,34 @@ extension TupleTable {
   }
 
   /// Returns what a record of so many units adds in place of another, or in a new entry when there is none.
-  func growth(units: Int, at place: Int?) -> TupleGrowth {
+  private func growth(units: Int, at place: Int?) -> TupleGrowth {
     let released: Int = place.map { arena.units(of: entries[$0].block) } ?? 0
     return TupleGrowth(keys: place == nil ? 1 : 0, bytes: (units - released) * TupleArena.unit)
   }
 
   /// Whether the table may grow by so much. The last new entry may exceed `room`.
-  func hasRoom(for growth: TupleGrowth) -> Bool {
-    guard count + growth.keys <= entries.count else { return false }
+  private func hasRoom(for growth: TupleGrowth, freeing freed: TupleGrowth = TupleGrowth()) -> Bool {
+    guard count - freed.keys + growth.keys <= entries.count else { return false }
     let memory: Int = growth.bytes + max(0, growth.keys - 1) * entryBytes
-    guard memory <= 0 || liveBytes + memory <= room else { return false }
-    return contentBytes + growth.bytes <= byteLimit
+    guard memory <= 0 || liveBytes - freed.bytes - freed.keys * entryBytes + memory <= room else {
+      return false
+    }
+    return contentBytes - freed.bytes + growth.bytes <= byteLimit
+  }
+
+  /// Whether a record would fit if all tombstones were released.
+  func hasRoomWithoutTombstones(for record: TupleRecord, at place: Int?) -> Bool {
+    hasRoomWithoutTombstones(for: growthWithoutTombstones(units: units(of: record), at: place))
+  }
+
+  /// Returns what a record would add if all tombstones were released, including that of its own key.
+  func growthWithoutTombstones(units: Int, at place: Int?) -> TupleGrowth {
+    growth(units: units, at: place.flatMap { tombstones.contains($0) ? nil : $0 })
+  }
+
+  /// Whether the table could grow by so much if all tombstones were released.
+  func hasRoomWithoutTombstones(for growth: TupleGrowth) -> Bool {
+    hasRoom(for: growth, freeing: TupleGrowth(keys: tombstoneCount, bytes: tombstoneUnits * TupleArena.unit))
   }
 
   private func units(of record: TupleRecord) -> Int {
@@ -258,7 +290,7 @@ extension TupleTable {
     UnsafeMutableRawBufferPointer(rebasing: bytes[record.key.count...]).copyMemory(from: record.value)
     byHash.enter(place, scattered(hash))
     fingerprint &+= Self.mixed(hash)
-    note(record.traits, by: 1)
+    note(place, by: 1)
   }
 
   /// Scatters a version's hash with a secret, for this node's index. Anybody can make versions with hashes
@@ -275,14 +307,18 @@ extension TupleTable {
     return product.high ^ product.low
   }
 
-  private mutating func note(_ traits: TupleTraits, by step: Int) {
-    if traits.contains(.tombstone) { tombstoneCount += step }
+  private mutating func note(_ place: Int, by step: Int) {
+    let traits: TupleTraits = self.traits(place)
+    if traits.contains(.tombstone) {
+      if step > 0 { tombstones.insert(place) } else { tombstones.remove(place) }
+      tombstoneUnits += step * arena.units(of: entries[place].block)
+    }
     if traits.contains(.hidden) { hiddenCount += step }
     if traits.contains(.ephemeral) { ephemeralCount += step }
   }
 
   private mutating func uncount(_ place: Int) {
-    note(traits(place), by: -1)
+    note(place, by: -1)
     fingerprint &-= Self.mixed(entries[place].hash)
   }
 

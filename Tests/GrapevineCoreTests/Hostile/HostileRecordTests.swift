@@ -96,7 +96,6 @@ struct HostileRecordTests {
       siege.liar.intruder.send(
         .records([WireRecord(apart: number + 1, length: 60_000, of: tuple)]), in: world)
     }
-    expect(siege.victim.node.tuples.incoming.headsWaiting <= IncomingValues.headCount)
     let value = (0..<10_000).map { UInt8(truncatingIfNeeded: $0 / 7) }
     try world.publish("long", value, by: siege.members[1])
     siege.liar.linger(30_000, in: world)
@@ -125,7 +124,7 @@ struct HostileRecordTests {
     try siege.expectHonestMaps()
   }
 
-  @Test("marks of earlier releases drop no tombstone, and count as no fault")
+  @Test("messages of unknown kinds drop no tombstone, and count as no fault")
   func marks() throws {
     var siege = try TupleSiege(3)
     let world = siege.world

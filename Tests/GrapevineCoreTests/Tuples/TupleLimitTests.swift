@@ -4,7 +4,7 @@ import Testing
 
 @Suite("The map of tuples at its limits", .serialized)
 struct TupleLimitTests {
-  @Test("a full map refuses and counts new tuples; removals continue, and make room once they are known")
+  @Test("a full map refuses and counts new tuples; removals continue, and make room at once")
   func capacity() throws {
     var siege = try TupleSiege { $0.tuples?.capacity = 16 }
     let world = siege.world
@@ -18,7 +18,8 @@ struct TupleLimitTests {
     for number in 0..<8 { try world.remove("liar/\(number)", by: siege.members[number % 2]) }
     world.run(5_000)
     #expect(siege.members.allSatisfy { $0.node.tupleCount == 8 && $0.node.tombstoneCount == 8 })
-    #expect(throws: TupleError.full) { try world.publish("new", [1], by: siege.victim) }
+    try world.publish("new", [1], by: siege.victim)
+    #expect(world.run(1_000) { siege.members.allSatisfy { $0.tuples["new"] == [1] } })
     world.run(260_000)
     #expect(siege.members.allSatisfy { $0.node.tombstoneCount == 0 })
     try siege.expectHonestMaps()

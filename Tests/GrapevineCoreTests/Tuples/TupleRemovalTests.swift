@@ -206,7 +206,7 @@ struct TupleRemovalTests {
   }
 
   @Test(arguments: [1, 3])
-  mutating func `tombstones make room within 250 s, though a member is away, and stay removals`(left: Int)
+  mutating func `tombstones make room at once, though a member is away, and stay removals`(left: Int)
     throws
   {
     (configuration.tuples!.capacity, configuration.tuples!.horizon) = (101, .seconds(86_400))
@@ -218,9 +218,8 @@ struct TupleRemovalTests {
     if left == 1 { _ = world.stop(members[1]) }
     for key in keys { try world.remove(key, by: members[0]) }
     if left == 3 { world.join(members[3], [members[0].endpoint]) }
-    #expect(throws: TupleError.full) { try world.publish("new", [1], by: members[0]) }
-    world.run(250_000)
     try world.publish("new", [1], by: members[0])
+    world.run(250_000)
     let back = try world.start(3, id: 13, with: away, configuration)
     world.run(120_000)
     for member in members.filter(\.isRunning) + [back] {

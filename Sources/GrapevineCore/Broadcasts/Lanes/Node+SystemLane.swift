@@ -4,9 +4,20 @@
 extension Node {
   /// Broadcasts a message between nodes, which begins with the empty tag.
   mutating func broadcast(system payload: UnsafeRawBufferPointer, now: Instant) throws(BroadcastError) {
+    guard payload.count <= configuration.payloadLimit else {
+      throw .tooLarge(limit: configuration.payloadLimit)
+    }
+    guard !offerToLane(payload, now: now) else { return }
+    lane.turn.didRefuseOther()
+    throw .wouldBlock
+  }
+
+  /// Broadcasts a message that fits into a datagram, and returns whether the lane had room for it.
+  mutating func offerToLane(_ payload: UnsafeRawBufferPointer, now: Instant) -> Bool {
     lane.wake()
-    _ = try lane.broadcasts.broadcast(
+    let sequence: UInt64? = try? lane.broadcasts.broadcast(
       payload, level: .reliable, isTagged: true, links, now: now, counters: &counters)
+    return sequence != nil
   }
 
   /// Writes a frame of the lane, if it has the turn.
@@ -142,7 +153,7 @@ extension Node {
   ///
   /// - Parameter heirs: The links to members that stay; nil when there is nobody.
   func isLaneHandedOver(heirs: SlotSet?) -> Bool {
-    lane.broadcasts.isHandedOver(to: links.up)
+    tuples.outbox.isEmpty && lane.broadcasts.isHandedOver(to: links.up)
       && heirs.map { lane.broadcasts.isInherited(by: $0, needsMessages: false) } ?? true
   }
 }

@@ -14,6 +14,7 @@ extension MessageKind {
 struct SystemLane: ~Copyable {
   private let inPlace: InPlace = InPlace()
   var broadcasts: Broadcasts
+  var turn: LaneTurn = LaneTurn()
   /// The links that are up.
   private var links: SlotSet = []
   /// Whether it may have work. While it has none, a step does not look at it.

@@ -93,8 +93,18 @@ struct TupleComparison: ~Copyable {
   private(set) var terms: Terms = Terms()
   private var progress: Progress = Progress()
   private var decoder: SketchDecoder
+  /// Tags of the versions that this exchange no longer needs, indexed by their hashes. After a collision, a version is
+  /// requested again.
+  private let settled: FixedTable<UInt32>
 
-  init(symbolLimit: Int) { decoder = SketchDecoder(limit: symbolLimit) }
+  init(symbolLimit: Int) {
+    decoder = SketchDecoder(limit: symbolLimit)
+    settled = FixedTable(rarelyWritten: symbolLimit)
+  }
+
+  static func bytes(symbolLimit: Int) -> Int {
+    SketchDecoder.bytes(limit: symbolLimit) + symbolLimit * MemoryLayout<UInt32>.stride
+  }
 
   var isIdle: Bool { progress.phase == .idle }
 
@@ -286,12 +296,12 @@ extension TupleComparison {
     guard nextPush(terms.slot, table, around) == nil, progress.fetchNext >= decoder.count,
       !mustYieldDifferences, progress.outstanding == 0
     else { return nil }
-    guard !isBusy || now >= terms.heldUntil else {
+    guard now >= terms.heldUntil || !isBusy && !isAssembling(incoming) else {
       (progress.outstanding, progress.deadline) = (1, now + link.partTime)
       return nil
     }
-    let isLacking = (0..<decoder.count).contains { isMissing($0, table, incoming, around) }
-    guard isLacking, !around.isLossless, progress.arrivals > 0 || progress.attempts.count < 3 else {
+    let isIncomplete = (0..<decoder.count).contains { isMissing($0, table, incoming, around) }
+    guard isIncomplete, !around.isLossless, progress.arrivals > 0 || progress.attempts.count < 3 else {
       return .exchanged
     }
     if progress.arrivals > 0 { progress.attempts.reset() } else { progress.attempts.fail() }
@@ -304,9 +314,34 @@ extension TupleComparison {
   private func isMissing(
     _ index: Int, _ table: borrowing TupleTable, _ incoming: borrowing IncomingValues, _ around: Circumstances
   ) -> Bool {
-    guard !around.isLeaving, decoder.isTheirs(index) else { return false }
-    guard table.find(hash: decoder.item(index)) == nil else { return false }
-    return incoming.find(decoder.item(index)) == nil
+    !around.isLeaving && isLacking(index, table) && incoming.find(decoder.item(index)) == nil
+  }
+
+  /// Whether a difference is a version of theirs that this node still needs.
+  func isLacking(_ index: Int, _ table: borrowing TupleTable) -> Bool {
+    let hash: UInt64 = decoder.item(index)
+    return decoder.isTheirs(index) && settled[position(of: hash)] != tag(of: hash)
+      && table.find(hash: hash) == nil
+  }
+
+  /// Whether the value of a difference is being received, for example from its broadcast.
+  private func isAssembling(_ incoming: borrowing IncomingValues) -> Bool {
+    !incoming.places.isEmpty && (0..<decoder.count).contains { incoming.find(decoder.item($0)) != nil }
+  }
+
+  /// Records that a version has arrived, or that a later one has replaced it. Under continuing writes, the table
+  /// would never hold all the versions that the sketch named.
+  func settle(_ hash: UInt64) { if isExchanging { settled[position(of: hash)] = tag(of: hash) } }
+
+  private func position(of hash: UInt64) -> Int { Int(truncatingIfNeeded: hash) & (settled.count - 1) }
+
+  private func tag(of hash: UInt64) -> UInt32 { UInt32(truncatingIfNeeded: hash >> 32) ^ terms.number }
+
+  /// Handles a neighbour's reply that it no longer has a requested version.
+  mutating func didLearnGone(_ reply: ValuePiece, from slot: Int) {
+    guard isWith(slot) else { return }
+    settle(reply.hash)
+    if !reply.hasSuccessor { progress.outstanding = max(0, progress.outstanding - 1) }
   }
 
   /// Whether the exchange may have something to send to its neighbour.

@@ -48,10 +48,9 @@ extension TupleMap {
     comparison.compare(ours, others, &sketch, links[slot], now: now)
   }
 
-  /// Whether long values are on their way from a neighbour or to it. A comparison would find them missing and have them
-  /// sent again.
+  /// Whether an earlier comparison still sends tuples to or from a neighbour. Another one would have them sent again.
   private func isBusy(with slot: Int, now: Instant) -> Bool {
-    incoming.isBusy(with: slot, now: now) || outgoing.isSending(slot) || streams.hasWanted(slot)
+    incoming.isRepairing(from: slot, now: now) || outgoing.isSending(slot) || streams.hasWanted(slot)
   }
 
   /// Handles symbols of a neighbour's map.
@@ -123,14 +122,11 @@ extension TupleMap {
   ///
   /// The comparison alone does not prove it: sketches may be some seconds old.
   private func hasAll(of slot: Int, now: Instant) -> Bool {
-    let missing = (0..<comparison.differences).count { index in
-      let (hash, isTheirs) = comparison.difference(index)
-      return isTheirs && table.find(hash: hash) == nil
-    }
+    let missing = (0..<comparison.differences).count { comparison.isLacking($0, table) }
     // A replaced version leaves the count as it is. Chosen here: only a difference that outlasts six attempts is taken for
     // tombstones that this node has released.
     let released: Int = links[slot].repeats.count < 6 ? 0 : table.count / 100
     return Int(clamping: links[slot].count) <= table.count + released
-      && (missing == 0 || !incoming.isBusy(now: now) && missing * 100 < table.count)
+      && (missing == 0 || !incoming.isRepairing(now: now) && missing * 100 < table.count)
   }
 }

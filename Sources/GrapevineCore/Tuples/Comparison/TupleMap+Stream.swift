@@ -65,6 +65,7 @@ extension TupleMap {
   ///
   /// - Returns: Whether any were written.
   private mutating func writeRecords(_ slot: Int, to writer: inout Writer, counters: inout Counters) -> Bool {
+    streams.writeGone(slot, peer: links[slot].peer, of: table, to: &writer)
     guard hasRecords(slot), writer.remaining > 2 else { return false }
     let (head, around) = (writer.count, circumstances)
     writer.write(MessageKind.tupleRecords)
@@ -84,9 +85,9 @@ extension TupleMap {
     return count > 0
   }
 
-  /// Returns the next tuple to send on a link; nil when there is none.
+  /// Returns the next tuple to send on a link; nil when there is none, or when it is gone.
   private mutating func nextPlace(_ slot: Int, _ around: TupleComparison.Circumstances) -> Int? {
-    if let place = streams.nextWanted(slot, in: table) { return place }
+    if let hash = streams.nextWanted(slot) { return table.find(hash: hash) }
     if let place = comparison.nextPush(slot, table, around) { return place }
     return streams.next(slot, in: table)
   }

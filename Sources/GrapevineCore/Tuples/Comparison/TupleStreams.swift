@@ -18,10 +18,15 @@ struct TupleStreams: ~Copyable {
   private static var burst: UInt64 { 3 }
   /// Versions that a neighbour may have asked for and not yet have got. Chosen here: 8 datagrams of questions.
   private static var wantedPerLink: Int { 1_024 }
+  /// The number of replaced versions that are remembered: more than most maps replace during one comparison.
+  private static var replacedCount: Int { 1 << 13 }
+  private static var placeMask: UInt64 { 0xff_ffff }
 
   private let links: FixedTable<Link>
   /// Hashes of versions that neighbours asked for: a ring for each link.
   private let wanted: RequestRing<UInt64>
+  /// Recently replaced versions: the upper bits of the hash, and the index of the key in the table.
+  private let replaced: FixedTable<UInt64> = FixedTable(rarelyWritten: Self.replacedCount)
   /// The neighbour that sends its whole map, and when that times out.
   private var source: Int?
   private var sourceUntil: Instant = Instant()
@@ -33,6 +38,7 @@ struct TupleStreams: ~Copyable {
 
   static func bytes(links: Int) -> Int {
     links * MemoryLayout<Link>.stride + RequestRing<UInt64>.bytes(links: links, capacity: wantedPerLink)
+      + replacedCount * MemoryLayout<UInt64>.stride
   }
 
   /// Forgets all about a link.
@@ -78,13 +84,29 @@ extension TupleStreams {
 
   func hasWanted(_ slot: Int) -> Bool { !wanted.isEmpty(slot) }
 
-  /// Returns the index of the next requested tuple; `didSendWanted` passes it.
-  func nextWanted(_ slot: Int, in table: borrowing TupleTable) -> Int? {
-    while hasWanted(slot) {
-      if let place = table.find(hash: wanted[first: slot]) { return place }
-      wanted.removeFirst(on: slot)
+  /// Returns the hash of the next requested version; `didSendWanted` passes it.
+  func nextWanted(_ slot: Int) -> UInt64? { hasWanted(slot) ? wanted[first: slot] : nil }
+
+  /// Remembers where a replaced version was, since a neighbour may still request it.
+  func didReplace(_ hash: UInt64, at place: Int) {
+    replaced[Int(truncatingIfNeeded: hash) & (Self.replacedCount - 1)] =
+      hash & ~Self.placeMask | UInt64(place)
+  }
+
+  /// Answers the requests at the head of the queue for versions that are gone, and queues their successors instead.
+  ///
+  /// - Parameter peer: The neighbour, which needs no successor that it wrote itself.
+  func writeGone(_ slot: Int, peer: UInt64, of table: borrowing TupleTable, to writer: inout Writer) {
+    while let hash = nextWanted(slot), table.find(hash: hash) == nil,
+      writer.remaining >= ValuePiece.headerLimit
+    {
+      let entry: UInt64 = replaced[Int(truncatingIfNeeded: hash) & (Self.replacedCount - 1)]
+      let place: Int = Int(entry & Self.placeMask)
+      let hasSuccessor: Bool =
+        entry != 0 && (entry ^ hash) <= Self.placeMask && !table[place].isFree && table[place].writer != peer
+      ValuePiece.gone(hash, hasSuccessor: hasSuccessor).write(to: &writer)
+      if hasSuccessor { wanted[first: slot] = table[place].hash } else { didSendWanted(slot) }
     }
-    return nil
   }
 
   func didSendWanted(_ slot: Int) { wanted.removeFirst(on: slot) }

@@ -14,6 +14,10 @@ struct TombstoneRelease {
   private(set) var checkAt: Instant = .never
   /// Since when no check has found a member away; `never` after one that has.
   private var quietSince: Instant = .never
+  /// The index at which the search for tombstones to discard continues; nil while there is none.
+  var dropNext: Int?
+  /// The index at which the search for a tombstone to evict continues.
+  var evictNext: Int = 0
 
   /// The milliseconds of a minute.
   static var step: UInt64 { 60_000 }
@@ -71,6 +75,35 @@ extension TupleMap {
     releaseAll(before: settledMilliseconds(now) / TombstoneRelease.step)
   }
 
+  /// Whether tombstones make way for tuples. Replicas would forget the removals, because they keep no removed keys.
+  var mayEvict: Bool { !isReplica && !isClockAhead }
+
+  /// Releases tombstones early until a record fits.
+  ///
+  /// The search goes round the table, and a new key takes the entry that was just freed. So the oldest tombstones go first,
+  /// and members evict nearly the same ones.
+  ///
+  /// - Returns: Nil when the record fits, `deferred` when it will fit later, and `refused` when the map is full of tuples.
+  @inline(__always)
+  mutating func evictTombstones(for record: TupleRecord, at place: Int?, into changes: inout ChangeBuffer)
+    -> Reception?
+  {
+    var skipped: Int = 0
+    while !table.hasRoom(for: record, at: place) {
+      guard mayEvict, table.hasRoomWithoutTombstones(for: record, at: place),
+        let victim = table.tombstone(from: release.evictNext)
+      else { return .refused }
+      if victim == place || outbox.contains(victim) {
+        skipped += 1
+        guard skipped <= table.tombstoneCount else { return .deferred }
+      } else if !release(at: victim, into: &changes) {
+        return .deferred
+      }
+      release.evictNext = victim + 1
+    }
+    return nil
+  }
+
   /// Releases the tombstones that a neighbour has released.
   mutating func followRelease(before minute: UInt64, now: Instant) {
     // A later minute comes from a clock that is ahead.
@@ -88,7 +121,7 @@ extension TupleMap {
   private var isClockAhead: Bool { watch.lead > 0 || clock.isInQuestion }
 
   private mutating func releaseAll(before minute: UInt64) {
-    if !isReplica, release.advance(to: minute) { dropNext = 0 }
+    if !isReplica, release.advance(to: minute) { release.dropNext = 0 }
   }
 
   /// Returns the date before which all tuples have arrived, unless a clock is wrong by more than is allowed. Twice the skew:
@@ -100,7 +133,7 @@ extension TupleMap {
 
 /// The tombstones that a member keeps, so that members that missed the removals do not bring the tuples back.
 public struct TupleRemovals: Sendable, Equatable {
-  /// The number of tombstones. Each counts as a tuple against the capacity.
+  /// The number of tombstones. They are released early if tuples need their room.
   public var count: Int
   /// When the last of them is dropped at the latest, in milliseconds since 1970. All are dropped within
   /// minutes while no member is missing.

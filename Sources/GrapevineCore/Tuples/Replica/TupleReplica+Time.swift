@@ -63,6 +63,6 @@ extension TupleReplica {
     guard !wasLinked, map.table.tombstoneCount > 0, now >= forgetAt else { return }
     forgetAt = now + map.rules.syncInterval.asNanoseconds
     _ = map.dates.didHear(map.clock.reading(now))
-    if map.dropNext == nil { map.dropNext = 0 }
+    if map.release.dropNext == nil { map.release.dropNext = 0 }
   }
 }

@@ -26,7 +26,7 @@ extension TupleReplica {
     // A reader does not retry its write, so it is accepted even without room.
     if slot == nil { try checkRoom(now: now) }
     let record = try map.compose(
-      value, at: key, lifetime: lifetime, if: condition, lag: lag, now: now, changes: changes)
+      value, at: key, lifetime: lifetime, if: condition, lag: lag, now: now, changes: &changes)
     put(record, unneeded: slot.map { SlotSet($0) } ?? [], now: now, into: &changes)
     return record.version
   }
@@ -41,7 +41,7 @@ extension TupleReplica {
     into changes: inout ChangeBuffer
   ) throws(TupleError) -> TupleVersion? {
     try checkRoom(now: now)
-    guard let record = try map.composeRemoval(at: key, if: condition, now: now, changes: changes) else {
+    guard let record = try map.composeRemoval(at: key, if: condition, now: now, changes: &changes) else {
       return nil
     }
     put(record, unneeded: [], now: now, into: &changes)
@@ -58,7 +58,7 @@ extension TupleReplica {
   ) throws(TupleError) -> Bool {
     try checkRoom(now: now)
     return try stored.withRecord { record throws(TupleError) in
-      guard try map.checkMerge(stored, record, now: now, changes: changes) else { return false }
+      guard try map.checkMerge(stored, record, now: now, changes: &changes) else { return false }
       put(record, isOwn: false, unneeded: [], now: now, into: &changes)
       return true
     }

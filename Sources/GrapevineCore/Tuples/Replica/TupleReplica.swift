@@ -75,7 +75,7 @@ package struct TupleReplica: ~Copyable {
     self.messageLimit = messageLimit
     map = TupleMap(
       identity: identity, rules: rules, links: links, members: 0,
-      recordLimit: messageLimit - TupleNewsHeader.lengthLimit, scratch: 0, news: newsSize, seed: seed)
+      recordLimit: messageLimit - TupleNewsHeader.lengthLimit, payloadLimit: 0, news: newsSize, seed: seed)
     peers = FixedTable(count: links)
   }
 

@@ -1,5 +1,7 @@
-// Reassembles values that are longer than a datagram. A neighbour sends them right after their records, or in parts on
-// request.
+// Reassembles values that are longer than a datagram.
+//
+// A write broadcasts its value in pieces. In anti-entropy, a neighbour sends the pieces right after the record. Whatever is
+// still missing after a timeout is requested from that neighbour in parts.
 
 /// The long values that this node is receiving.
 struct IncomingValues: ~Copyable {
@@ -15,8 +17,8 @@ struct IncomingValues: ~Copyable {
     var attempts: Retry = Retry()
     /// Whether the next request is pending.
     var owesQuestion: Bool = false
-    /// Whether the record was requested by its hash and not yet received.
-    var isAwaited: Bool = false
+    /// Whether the record came from a neighbour's map, and not from a broadcast.
+    var isRepair: Bool = false
     /// Whether the neighbour sends the value without requests for parts.
     var isSent: Bool = false
     /// The last contiguous range of bytes received in pieces.
@@ -27,20 +29,10 @@ struct IncomingValues: ~Copyable {
     var deadline: Instant = Instant()
   }
 
-  /// A version that is queued for a reassembly buffer.
-  struct Head: BitwiseCopyable {
-    var hash: UInt64
-    var slot: UInt8
-  }
-
   /// The size of every part but the last, in bytes. Chosen here: one fits into the smallest datagram, four into the usual one.
   static var unit: Int { 256 }
-  /// The maximum number of queued versions. Chosen here: a burst of writes; a comparison finds further ones.
-  static var headCount: Int { 1_024 }
   private static var partsPerQuestion: Int { 256 }
   private static var keyRoom: Int { 256 }
-  /// The maximum number of retries for a requested record. The neighbour may have a newer one by now.
-  private static var recordAttempts: UInt8 { 3 }
   /// The maximum number of retries in a row. Chosen here.
   private static var partAttempts: UInt8 { 12 }
 
@@ -52,11 +44,9 @@ struct IncomingValues: ~Copyable {
   private var assemblies: FixedTable<Assembly>
   private let bytes: FixedTable<UInt8>
   private var masks: FixedTable<UInt64>
-  private let heads: FixedTable<Head>
-  private(set) var headsWaiting: Int = 0
-  /// Whether the queue overflowed: the next comparison finds the dropped version.
+  /// Whether a value was dropped, so that a comparison must find it.
   private(set) var hasLost: Bool = false
-  /// Until when each neighbour counts as sending long values: a short time after its last piece.
+  /// Until when each neighbour counts as sending long values of its map: a short time after its last piece.
   private let sendsUntil: FixedTable<Instant>
   private let stride: Int
   private let words: Int
@@ -68,7 +58,6 @@ struct IncomingValues: ~Copyable {
     assemblies = FixedTable(rarelyWritten: capacity)
     bytes = FixedTable(rarelyWritten: capacity * stride)
     masks = FixedTable(rarelyWritten: capacity * words)
-    heads = FixedTable(rarelyWritten: Self.headCount)
     sendsUntil = FixedTable(count: links)
   }
 
@@ -81,33 +70,29 @@ struct IncomingValues: ~Copyable {
 
   static func bytes(valueLimit: Int, links: Int) -> Int {
     capacity(valueLimit) * (MemoryLayout<Assembly>.stride + keyRoom + valueLimit + words(valueLimit) * 8)
-      + headCount * MemoryLayout<Head>.stride + links * MemoryLayout<Instant>.stride
+      + links * MemoryLayout<Instant>.stride
   }
 
   /// Forgets all about a link.
   mutating func reset(_ slot: Int) {
     sendsUntil[slot] = Instant()
-    for index in places where Int(assemblies[index].slot) == slot { end(index) }
-    var kept = 0
-    for index in 0..<headsWaiting where Int(heads[index].slot) != slot {
-      heads[kept] = heads[index]
-      kept += 1
-    }
-    headsWaiting = kept
+    for index in places where Int(assemblies[index].slot) == slot { abandon(index) }
   }
 
-  /// Whether any value is being received or queued.
-  func isBusy(now: Instant) -> Bool {
-    !places.isEmpty || headsWaiting > 0 || (0..<sendsUntil.count).contains { now < sendsUntil[$0] }
+  /// Whether values of any neighbour's map are being received. Broadcasts do not count, since they may never pause.
+  func isRepairing(now: Instant) -> Bool {
+    (0..<sendsUntil.count).contains { isRepairing(from: $0, now: now) }
   }
 
-  /// Whether values of a neighbour are being received or queued.
-  func isBusy(with slot: Int, now: Instant) -> Bool {
-    now < sendsUntil[slot] || places.contains { Int(assemblies[$0].slot) == slot }
-      || (0..<headsWaiting).contains { Int(heads[$0].slot) == slot }
+  /// Whether values of one neighbour's map are being received.
+  func isRepairing(from slot: Int, now: Instant) -> Bool {
+    now < sendsUntil[slot] || places.contains { assemblies[$0].isRepair && Int(assemblies[$0].slot) == slot }
   }
 
-  /// Records that a comparison will find the versions that were dropped from the queue.
+  /// Whether a broadcast value may take a buffer. A quarter of them is reserved for anti-entropy.
+  var hasRoomForBroadcast: Bool { places.count < capacity - capacity / 4 }
+
+  /// Records that a comparison will find the values that were dropped.
   mutating func didReportLoss() { hasLost = false }
 }
 
@@ -119,7 +104,9 @@ extension IncomingValues {
   func hash(_ index: Int) -> UInt64 { assemblies[index].hash }
 
   /// Whether the whole value is there.
-  func isComplete(_ index: Int) -> Bool { !assemblies[index].isAwaited && assemblies[index].missing == 0 }
+  func isComplete(_ index: Int) -> Bool { assemblies[index].missing == 0 }
+
+  func isRepair(_ index: Int) -> Bool { assemblies[index].isRepair }
 
   /// Whether a part was received.
   func has(_ part: Int, _ index: Int) -> Bool {
@@ -147,21 +134,42 @@ extension IncomingValues {
     places.remove(index)
   }
 
+  private mutating func abandon(_ index: Int) {
+    end(index)
+    hasLost = true
+  }
+
   private var freePlace: Int? { places.firstMissing.flatMap { $0 < capacity ? $0 : nil } }
 }
 
 // Requesting.
 extension IncomingValues {
-  /// Begins to fetch a value, or queues it when all buffers are in use.
+  /// Where the bytes of a value come from.
+  enum Supply {
+    /// Broadcasts carry them.
+    case broadcast
+    /// The neighbour sends them right after the record.
+    case following
+    /// They have to be requested.
+    case request
+  }
+
+  /// Begins to receive a value, unless that has begun already.
   ///
-  /// - Parameter isSent: Whether the neighbour sends it right after the record.
+  /// - Returns: False when all buffers are in use.
   mutating func want(
-    _ record: TupleRecord, hash: UInt64, length: Int, from slot: Int, isSent: Bool, deadline: Instant
-  ) {
-    let known = find(hash)
-    if let known, !assemblies[known].isAwaited { return }
-    if isSent { askForLost(from: slot) }
-    guard let place = known ?? freePlace else { return wait(hash, slot) }
+    _ record: TupleRecord, hash: UInt64, length: Int, from slot: Int, by supply: Supply, isRepair: Bool,
+    deadline: Instant
+  ) -> Bool {
+    if let known = find(hash) {
+      if supply == .broadcast { assemblies[known].deadline = deadline }
+      return true
+    }
+    if supply == .following { askForLost(from: slot) }
+    guard let place = freePlace else {
+      hasLost = true
+      return false
+    }
     var assembly = Assembly()
     assembly.hash = hash
     assembly.clock = record.clock.bits
@@ -172,13 +180,15 @@ extension IncomingValues {
     assembly.slot = UInt8(truncatingIfNeeded: slot)
     assembly.length = UInt32(truncatingIfNeeded: length)
     assembly.missing = UInt32(truncatingIfNeeded: (length + Self.unit - 1) / Self.unit)
-    (assembly.isSent, assembly.owesQuestion) = (isSent, !isSent)
+    (assembly.isSent, assembly.owesQuestion) = (supply == .following, supply == .request)
+    assembly.isRepair = isRepair
     assembly.deadline = deadline
     places.insert(place)
     assemblies[place] = assembly
     masks.clear(place * words..<(place + 1) * words)
     UnsafeMutableRawBufferPointer(start: bytes.pointer(at: place * stride), count: Self.keyRoom)
       .copyMemory(from: record.key)
+    return true
   }
 
   /// Requests the missing parts of earlier values: a neighbour sends one value after the other.
@@ -190,55 +200,17 @@ extension IncomingValues {
     }
   }
 
-  private mutating func wait(_ hash: UInt64, _ slot: Int) {
-    for index in 0..<headsWaiting where heads[index].hash == hash { return }
-    guard headsWaiting < Self.headCount else {
-      hasLost = true
-      return
-    }
-    heads[headsWaiting] = Head(hash: hash, slot: UInt8(truncatingIfNeeded: slot))
-    headsWaiting += 1
-  }
-
-  /// Assigns a buffer to the first queued version, and schedules the request for its record.
-  private mutating func takeHead(deadline: Instant) {
-    guard let place = freePlace else { return }
-    var assembly = Assembly()
-    (assembly.hash, assembly.slot) = (heads[0].hash, heads[0].slot)
-    (assembly.isAwaited, assembly.owesQuestion) = (true, true)
-    assembly.deadline = deadline
-    places.insert(place)
-    assemblies[place] = assembly
-    headsWaiting -= 1
-    for index in 0..<headsWaiting { heads[index] = heads[index + 1] }
-  }
-
-  /// Whether a queued version is to be requested on a link. Half of the buffers are reserved for unsolicited values.
-  private func hasHead(_ slot: Int) -> Bool {
-    headsWaiting > 0 && Int(heads[0].slot) == slot && places.count < capacity / 2
-  }
-
-  /// Whether a request for parts, or for a queued version, is pending on a link.
+  /// Whether a request for parts is pending on a link.
   func hasQuestion(_ slot: Int) -> Bool {
-    hasHead(slot) || places.contains { assemblies[$0].owesQuestion && Int(assemblies[$0].slot) == slot }
+    places.contains { assemblies[$0].owesQuestion && Int(assemblies[$0].slot) == slot }
   }
 
-  /// Writes the requests for parts, and for the records of queued versions.
-  mutating func writeQuestions(_ slot: Int, to writer: inout Writer, timeout: Nanoseconds, now: Instant) {
-    while hasHead(slot) { takeHead(deadline: now + timeout) }
-    for index in places {
-      let assembly = assemblies[index]
-      guard assembly.owesQuestion, Int(assembly.slot) == slot, writer.remaining >= 1 + 8 + 4 + 32 else {
-        continue
-      }
+  /// Writes the requests for parts.
+  mutating func writeQuestions(_ slot: Int, to writer: inout Writer) {
+    for index in places where assemblies[index].owesQuestion && Int(assemblies[index].slot) == slot {
+      guard writer.remaining >= 1 + 8 + 4 + 32 else { return }
       assemblies[index].owesQuestion = false
-      if assembly.isAwaited {
-        writer.write(MessageKind.tuplesWanted)
-        writer.write(UInt8(1))
-        writer.write(assembly.hash)
-      } else {
-        writePartsQuestion(index, to: &writer)
-      }
+      writePartsQuestion(index, to: &writer)
     }
   }
 
@@ -271,24 +243,10 @@ extension IncomingValues {
   func putOff(_ index: Int, now: Instant) { assemblies[index].deadline = now }
 
   /// Requests a value again that has timed out, or abandons it.
-  ///
-  /// - Parameter isLatest: Whether it is still the latest of its key.
-  mutating func retry(_ index: Int, isLatest: Bool, _ links: borrowing FixedTable<TupleLink>, now: Instant) {
-    let assembly = assemblies[index]
-    let slot = Int(assembly.slot)
-    let isUntouched = assembly.isAwaited || Int(assembly.missing) * Self.unit >= assembly.length
-    if isUntouched, now < sendsUntil[slot] {
-      // It waits behind values that do arrive.
-      assemblies[index].deadline = sendsUntil[slot]
-    } else if assembly.isAwaited
-      ? assembly.attempts.count < Self.recordAttempts
-      : assembly.attempts.count < Self.partAttempts && isLatest
-    {
-      assemblies[index].attempts.fail()
-      ask(index, timeout: links[slot].partTime, now: now)
-    } else {
-      end(index)
-    }
+  mutating func retry(_ index: Int, _ links: borrowing FixedTable<TupleLink>, now: Instant) {
+    guard assemblies[index].attempts.count < Self.partAttempts else { return abandon(index) }
+    assemblies[index].attempts.fail()
+    ask(index, timeout: links[Int(assemblies[index].slot)].partTime, now: now)
   }
 
   private func ask(_ index: Int, timeout: Nanoseconds, now: Instant) {
@@ -302,20 +260,12 @@ extension IncomingValues {
   /// Handles a requested part, or a piece of an unsolicited value.
   ///
   /// - Returns: The buffer that it was stored in; nil when it is of no use.
-  mutating func receive(
-    _ kind: UInt8, _ cursor: inout Cursor, from slot: Int, _ link: TupleLink, now: Instant
-  )
-    throws(DecodeError) -> Int?
-  {
-    let isPart = kind == MessageKind.part
-    let hash = try cursor.read(UInt64.self)
-    let position = Int(
-      truncatingIfNeeded: try cursor.readVariable(in: 0...(isPart ? 0xff_ffff : 0xffff_ffff)))
-    let bytes = try cursor.readBytes(try cursor.readVariable())
-    guard hash != 0, let index = find(hash), Int(assemblies[index].slot) == slot,
-      isPart ? put(position, bytes, index) : put(bytes, at: position, index)
+  mutating func receive(_ piece: ValuePiece, from slot: Int, _ link: TupleLink, now: Instant) -> Int? {
+    let (isPart, position): (Bool, Int) = (piece.isPart, piece.position)
+    guard let index = find(piece.hash), Int(assemblies[index].slot) == slot,
+      isPart ? put(position, piece.bytes, index) : put(piece.bytes, at: position, index)
     else { return nil }
-    sendsUntil[slot] = now + link.pieceTime
+    if assemblies[index].isRepair { sendsUntil[slot] = now + link.pieceTime }
     assemblies[index].attempts.reset()
     assemblies[index].deadline = now + (isPart ? link.partTime : link.pieceTime)
     if isPart, !isComplete(index), isQuestionAnswered(index, position) {
@@ -345,9 +295,9 @@ extension IncomingValues {
   }
 
   /// Stores a piece, whose ends need not align with parts, and returns whether it can belong to the value.
-  private mutating func put(_ piece: UnsafeRawBufferPointer, at offset: Int, _ index: Int) -> Bool {
+  mutating func put(_ piece: UnsafeRawBufferPointer, at offset: Int, _ index: Int) -> Bool {
     let length = Int(assemblies[index].length)
-    guard !piece.isEmpty, offset + piece.count <= length, !assemblies[index].isAwaited else { return false }
+    guard !piece.isEmpty, offset + piece.count <= length else { return false }
     let target = bytes.pointer(at: index * stride + Self.keyRoom + offset)
     UnsafeMutableRawBufferPointer(start: target, count: piece.count).copyMemory(from: piece)
     var run = assemblies[index].run

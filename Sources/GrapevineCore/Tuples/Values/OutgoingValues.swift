@@ -18,10 +18,9 @@ struct OutgoingValues: ~Copyable {
     var sent: UInt32 = 0
   }
 
-  /// The maximum number of versions with requested parts on one link. Chosen here: what a few lost datagrams damage.
-  private static var questionsPerLink: Int { 16 }
-  /// The size of a piece's header, and the shortest piece that is worth one. Chosen here.
-  private static var pieceHeader: Int { 1 + 8 + 4 + 4 }
+  /// The maximum number of versions with requested parts on one link: one for each reassembly buffer of the neighbour.
+  private static var questionsPerLink: Int { SlotSet.limit }
+  /// The shortest piece that is worth a header.
   private static var leastPiece: Int { 64 }
 
   private let questions: FixedTable<Question>
@@ -73,14 +72,13 @@ extension OutgoingValues {
       return true
     }
     let rest = table.value(place)[Int(progress[slot].sent)...]
-    let room = writer.remaining - Self.pieceHeader
+    let room = writer.remaining - ValuePiece.headerLimit
     guard room >= min(rest.count, Self.leastPiece) else { return false }
     let piece = rest.prefix(room)
-    writer.write(MessageKind.value)
-    writer.write(progress[slot].hash)
-    writer.writeVariable(UInt64(piece.startIndex))
-    writer.writeVariable(UInt64(piece.count))
-    writer.write(UnsafeRawBufferPointer(rebasing: piece))
+    ValuePiece(
+      hash: progress[slot].hash, position: piece.startIndex, bytes: UnsafeRawBufferPointer(rebasing: piece)
+    )
+    .write(to: &writer)
     progress[slot].sent = UInt32(truncatingIfNeeded: piece.endIndex)
     if piece.count == rest.count { progress[slot].hash = 0 }
     return piece.count == rest.count
@@ -122,6 +120,7 @@ extension OutgoingValues {
   func writeParts(
     _ slot: Int, of table: borrowing TupleTable, _ incoming: borrowing IncomingValues, to writer: inout Writer
   ) {
+    guard askers.contains(slot) else { return }
     for index in Self.indices(of: slot) where !questions[index].isEmpty {
       let hash = questions[index].hash
       guard let source = source(of: hash, table, incoming) else { continue }
@@ -129,11 +128,8 @@ extension OutgoingValues {
         let start = part * IncomingValues.unit
         let end = min(start + IncomingValues.unit, source.bytes.count)
         guard writer.remaining >= 1 + 8 + 4 + 2 + end - start else { return }
-        writer.write(MessageKind.part)
-        writer.write(hash)
-        writer.writeVariable(UInt64(part))
-        writer.writeVariable(UInt64(end - start))
-        writer.write(UnsafeRawBufferPointer(rebasing: source.bytes[start..<end]))
+        let bytes = UnsafeRawBufferPointer(rebasing: source.bytes[start..<end])
+        ValuePiece(isPart: true, hash: hash, position: part, bytes: bytes).write(to: &writer)
         let bit = part - Int(questions[index].first)
         questions[index].mask[bit >> 6] &= ~(1 << UInt64(bit & 63))
       }

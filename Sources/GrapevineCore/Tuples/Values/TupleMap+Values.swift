@@ -8,10 +8,8 @@ extension TupleMap {
     for index in incoming.places where incoming.isDue(index, now: now) {
       if incoming.isComplete(index) {
         finishValue(index, now: now, counters: &counters, into: &changes)
-      } else {
-        let record = incoming.record(index)
-        let isLatest = isNews(record, incoming.hash(index), at: table.find(record.key))
-        incoming.retry(index, isLatest: isLatest, links, now: now)
+      } else if !endIfReplaced(index) {
+        incoming.retry(index, links, now: now)
       }
     }
     guard lacksDroppedValues else { return }
@@ -22,16 +20,43 @@ extension TupleMap {
   /// When `advanceValues` must be called.
   var valuesDeadline: Instant { lacksDroppedValues ? Instant() : incoming.deadline }
 
-  /// Whether the queue of values has overflowed, and is empty now.
-  private var lacksDroppedValues: Bool { incoming.hasLost && incoming.headsWaiting == 0 && !news.isKept }
+  /// Whether values were dropped, and there is room to fetch them now.
+  private var lacksDroppedValues: Bool { incoming.hasLost && incoming.hasRoomForBroadcast && !news.isKept }
 
-  /// Handles a part or a piece of a long value.
-  mutating func onValue(
-    _ kind: UInt8, _ cursor: inout Cursor, from slot: Int, now: Instant, counters: inout Counters,
+  /// Returns whether a piece of a broadcast value can be stored. Otherwise the broadcast must be received again.
+  mutating func hasBuffer(for hash: UInt64) -> Bool {
+    guard incoming.find(hash) == nil, !incoming.hasRoomForBroadcast else { return true }
+    for index in incoming.places { _ = endIfReplaced(index) }
+    return incoming.hasRoomForBroadcast
+  }
+
+  /// Stops receiving a value if a later version of its key is here, and returns whether it did.
+  private mutating func endIfReplaced(_ index: Int) -> Bool {
+    let record: TupleRecord = incoming.record(index)
+    guard !isNews(record, incoming.hash(index), at: table.find(record.key)) else { return false }
+    comparison.settle(incoming.hash(index))
+    incoming.end(index)
+    return true
+  }
+
+  /// Stores a piece that was broadcast.
+  mutating func onBroadcastPiece(
+    _ bytes: UnsafeRawBufferPointer, at offset: Int, of hash: UInt64, now: Instant, counters: inout Counters,
     into changes: inout ChangeBuffer
-  ) throws(DecodeError) {
-    guard let index = try incoming.receive(kind, &cursor, from: slot, links[slot], now: now) else { return }
-    comparison.didReceivePart(from: slot, until: now + links[slot].answerTime)
+  ) {
+    guard let index = incoming.find(hash), incoming.put(bytes, at: offset, index), incoming.isComplete(index)
+    else { return }
+    finishValue(index, now: now, counters: &counters, into: &changes)
+  }
+
+  /// Handles a part or a piece that a neighbour sent.
+  mutating func onValue(
+    _ piece: ValuePiece, from slot: Int, now: Instant, counters: inout Counters,
+    into changes: inout ChangeBuffer
+  ) {
+    if piece.isGone { return comparison.didLearnGone(piece, from: slot) }
+    guard let index = incoming.receive(piece, from: slot, links[slot], now: now) else { return }
+    if incoming.isRepair(index) { comparison.didReceivePart(from: slot, until: now + links[slot].answerTime) }
     if incoming.isComplete(index) { finishValue(index, now: now, counters: &counters, into: &changes) }
   }
 
@@ -41,9 +66,13 @@ extension TupleMap {
     let record = incoming.record(index)
     if record.hash != incoming.hash(index) {
       counters.tuplesRefusedSize &+= 1
-    } else if take(record, now: now, counters: &counters, into: &changes) == .deferred {
+    } else {
+      switch take(record, now: now, counters: &counters, into: &changes) {
       // There is room for its change after the next step.
-      return incoming.putOff(index, now: now)
+      case .deferred: return incoming.putOff(index, now: now)
+      case .taken, .stale: comparison.settle(incoming.hash(index))
+      case .refused: break
+      }
     }
     incoming.end(index)
   }
