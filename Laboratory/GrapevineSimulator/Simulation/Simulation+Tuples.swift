@@ -100,6 +100,9 @@ extension Simulation {
   /// The tuples at the node of a process, in order of their keys; none after a crash.
   package func tuples(at process: Int) -> [Tuple] { processes[process].node?.pointee.tuples() ?? [] }
 
+  /// Whether the node of a process has the members and the tuples of its cluster.
+  package func isReady(_ process: Int) -> Bool { processes[process].node?.pointee.isReady ?? false }
+
   /// The tuple of a key at the node of a process.
   package func tuple(_ key: [UInt8], at process: Int) -> Tuple? {
     key.withUnsafeBytes { processes[process].node?.pointee.tuple(at: $0) }

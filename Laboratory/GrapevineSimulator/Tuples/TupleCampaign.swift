@@ -17,6 +17,8 @@ package struct TupleCampaign: Campaign {
   package var drawsLinks: Bool = true
   /// Whether it is a small and short run, for tests.
   package var isShort: Bool
+  /// Whether a `TupleLoadRun` follows, unless the run is short.
+  package var hasLoad: Bool = true
   /// Rules that are left out on purpose.
   package var ablations: Ablations = []
 
@@ -150,6 +152,10 @@ extension TupleCampaign {
     }
     run.write()
     run.heal()
-    return run.settle()
+    var report: TupleCampaignReport = run.settle()
+    if hasLoad, !isShort, let failure = try TupleLoadRun(seed: seed, ablations: ablations).play(log: log) {
+      report.failures.append(failure)
+    }
+    return report
   }
 }

@@ -9,7 +9,7 @@ enum TupleCommand {
     summary: """
       Runs a few nodes in virtual time that write, overwrite and remove tuples while the network loses and splits,
       clocks are wrong and processes crash, with their disks or without; then checks that all have the same tuples,
-      that none was lost and that none came back.
+      that none was lost and that none came back. A second cluster checks that writes arrive while more follow.
       """,
     notes: "Docs/simulator.md says what is checked, and what may be lost.",
     kept: "every run was as it must be", broken: "at least one run was not")

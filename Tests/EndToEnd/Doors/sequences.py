@@ -3,6 +3,7 @@
 import random
 
 import events
+import map_load
 from cluster import Cluster
 from events import Event
 from server import Kind
@@ -25,6 +26,7 @@ FIXED: dict[str, Sequence] = {
     "order": ([PLAIN, PLAIN, BARE], [
         (events.during(events.cut_off, events.restart_after_a_burst), 0),
         (events.long_cut_after_a_hole, 1)]),
+    "map": ([FULL, BARE, BARE], [(events.on_bad_links(map_load.continuing_writes, 20, 0.3), 0)]),
     # It has one event, since members wait two minutes for the dead sender.
     "death": ([SIDECAR, SIDECAR], [(events.death_and_replacement, 1)]),
 }

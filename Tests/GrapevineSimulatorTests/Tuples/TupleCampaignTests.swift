@@ -13,19 +13,19 @@ struct TupleCampaignTests {
   ) throws -> [(seed: UInt64, report: TupleCampaignReport)] {
     try seeds.map { seed in
       var campaign = TupleCampaign(seed: seed, isShort: isShort)
-      campaign.ablations = ablations
+      (campaign.ablations, campaign.hasLoad) = (ablations, false)
       return (seed, try campaign.run())
     }
   }
 
   @Test("A member that agrees with a neighbour while it yields to another one drops nothing")
   func agreesMeanwhile() throws {
-    let report = try TupleCampaign(seed: 53).run()
+    let report = try Self.reports(53...53, isShort: false)[0].report
     #expect(report.holds, "\(report.failures)")
   }
 
   @Test func `a key stays removed when an older tombstone follows a released one`() throws {
-    let report = try TupleCampaign(seed: 141_069).run()
+    let report = try Self.reports(141_069...141_069, isShort: false)[0].report
     #expect(report.holds, "\(report.failures)")
   }
 
@@ -35,6 +35,12 @@ struct TupleCampaignTests {
     for (seed, report) in reports { #expect(report.holds, "seed \(seed): \(report.failures)") }
     #expect(reports.map(\.report.writes).reduce(0, +) > 500)
     #expect(reports.map(\.report.contested).reduce(0, +) * 5 < reports.map(\.report.keys).reduce(0, +))
+  }
+
+  /// A hot key of 9 kB over a long path, an import beside statuses, and keys that are removed after a second.
+  @Test(arguments: [12, 10, 7] as [UInt64])
+  func `writes arrive in time while more writes follow`(seed: UInt64) throws {
+    #expect(try TupleLoadRun(seed: seed, ablations: []).play(log: nil) == nil)
   }
 
   @Test("A run repeats to the byte")
