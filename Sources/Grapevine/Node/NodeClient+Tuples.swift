@@ -46,12 +46,11 @@ extension NodeClient {
   /// Notifies readers of changes of tuples.
   func reportChanges() {
     guard driver.effects.changes.count > 0 else { return }
-    for walk in tuples.walks { walk.noteChanges(of: driver) }
-    let queues = tuples.queues
+    for walk in tuples.walks(following: driver.effects.changes) { walk.noteChanges(of: driver) }
     driver.takeChanges { key, make in
       if !roles.isEmpty { roles.didChange(key) }
       if let tupleObserver { tupleObserver(TupleKey(Array(key))) { driver.node.tuple(at: key) } }
-      for queue in queues where queue.scope.contains(key) { queue.put(make())?() }
+      for queue in tuples.queues(watching: key) { queue.put(make())?() }
     }
   }
 

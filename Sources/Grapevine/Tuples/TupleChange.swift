@@ -92,6 +92,8 @@ public enum TupleScope: Sendable, Hashable {
     }
   }
 
+  var isOneKey: Bool { if case .key = self { true } else { false } }
+
   /// Whether tuples of this key are watched.
   func contains(_ key: UnsafeRawBufferPointer) -> Bool {
     switch self {

@@ -7,8 +7,8 @@ import GrapevineTransport
 
 /// The readers of changes. The node's thread sends; any thread subscribes.
 final class TupleFeed: Sendable {
-  private let readers = ReaderRegistry<TupleQueue>()
-  private let walkers: ReaderRegistry<SharedWalk> = ReaderRegistry()
+  private let readers: ScopeIndex<TupleQueue> = ScopeIndex()
+  private let walkers: ScopeIndex<SharedWalk> = ScopeIndex()
 
   /// Whether there is a reader.
   var isRead: Bool { !readers.isEmpty || !walkers.isEmpty }
@@ -16,24 +16,30 @@ final class TupleFeed: Sendable {
   /// The queues of all present readers.
   var queues: [TupleQueue] { readers.all }
 
-  /// The walks that follow changes.
-  var walks: [SharedWalk] { walkers.all }
+  /// Returns the queues that watch a key.
+  func queues(watching key: UnsafeRawBufferPointer) -> [TupleQueue] { readers.readers(of: key) }
+
+  /// Returns each walk that follows at least one of the changed keys.
+  func walks(following changes: borrowing ChangeBuffer) -> [SharedWalk] {
+    guard !walkers.isEmpty else { return [] }
+    var walks: [ObjectIdentifier: SharedWalk] = [:]
+    for index in 0..<changes.count {
+      for walk in walkers.readers(of: changes.key(index)) { walks[ObjectIdentifier(walk)] = walk }
+    }
+    return Array(walks.values)
+  }
 
   /// Returns a new reader's subscription, which ends at once when the feed has ended.
   ///
   /// - Parameter isWatch: Whether the reader first receives the present tuples.
   func subscribe(to scope: TupleScope, renewals: Bool, isWatch: Bool) -> Subscription<TupleQueue> {
     let queue = TupleQueue(scope, renewals: renewals, isWatch: isWatch)
-    let id = readers.add(queue)
-    if id == nil { queue.finish() }
-    return Subscription(queue) { [readers] in if let id { readers.remove(id) } }
+    return readers.subscribe(queue, to: scope) { queue.finish() }
   }
 
   /// Returns the subscription of a walk, which ends at once when the feed has ended.
-  func subscribe(_ walk: SharedWalk) -> Subscription<SharedWalk> {
-    let id: UInt64? = walkers.add(walk)
-    if id == nil { walk.finish() }
-    return Subscription(walk) { [walkers] in if let id { walkers.remove(id) } }
+  func subscribe(_ walk: SharedWalk, to scope: TupleScope = .everything) -> Subscription<SharedWalk> {
+    walkers.subscribe(walk, to: scope) { walk.finish() }
   }
 
   /// Ends all sequences; from any thread.

@@ -15,7 +15,7 @@ extension TupleFeed {
 
   /// Sends a change to every reader that watches its key, as the node does.
   fileprivate func tell(_ change: TupleChange) {
-    for queue in queues where change.tuple.key.withUnsafeBytes(queue.scope.contains) { queue.put(change)?() }
+    for queue in change.tuple.key.withUnsafeBytes({ queues(watching: $0) }) { queue.put(change)?() }
   }
 }
 
