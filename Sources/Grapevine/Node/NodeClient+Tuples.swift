@@ -50,6 +50,8 @@ extension NodeClient {
     driver.takeChanges { key, make in
       if !roles.isEmpty { roles.didChange(key) }
       if let tupleObserver { tupleObserver(TupleKey(Array(key))) { driver.node.tuple(at: key) } }
+      // Mirrors come first, because the reader of a watch may look up the change in a mirror.
+      for mirror in tuples.mirrors.readers(of: key) { mirror.apply(make()) }
       for queue in tuples.queues(watching: key) { queue.put(make())?() }
     }
   }
@@ -65,8 +67,34 @@ extension NodeClient {
     return TupleWatch(subscription: subscription)
   }
 
+  /// Returns a mirror with the present tuples under a prefix.
+  func mirrorTuples(_ prefix: TupleKey) -> Tuples.Mirror {
+    reportChanges()
+    let present: [Tuple] = driver.node.lifecycle == .destroyed ? [] : driver.node.tuples(prefix: prefix.bytes)
+    let contents: MirroredTuples = MirroredTuples(present, prefixLength: prefix.bytes.count)
+    let subscription: Subscription<MirroredTuples> = tuples.mirrors.subscribe(contents, to: .prefix(prefix))
+    driver.wantChanges(true)
+    updateStaleness()
+    return Tuples.Mirror(subscription, of: tuples)
+  }
+
+  /// Tells waiting reads, watches and mirrors whether the node has the cluster's tuples.
+  func reportReadiness() {
+    if readiness.follow(driver.node) { beginWatches() }
+    if !tuples.mirrors.isEmpty { updateStaleness() }
+  }
+
+  private func updateStaleness() {
+    let isCurrent: Bool =
+      !hasLeft && driver.node.isReady && driver.node.clockFailure == nil && !driver.node.isCutOff
+    guard isCurrent != tuples.isCurrent else { return }
+    // A mirror must contain all received changes before it stops being stale.
+    if isCurrent { reportChanges() }
+    tuples.isCurrent = isCurrent
+  }
+
   /// Starts the watches that have waited for the node to become ready.
-  func beginWatches() {
+  private func beginWatches() {
     reportChanges()
     for queue in tuples.queues where queue.awaitsSnapshot { begin(queue) }
   }

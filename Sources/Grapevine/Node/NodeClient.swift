@@ -327,7 +327,7 @@ final class NodeClient: EventLoopClient, @unchecked Sendable {
     if !driver.effects.transfers.isEmpty { reportTransfers() }
     if !driver.effects.notices.isEmpty { reportNotices() }
     if !driver.effects.events.isEmpty { reportEvents() }
-    if readiness.follow(driver.node) { beginWatches() }
+    reportReadiness()
     settleJoin()
     if !deferredOffers.isEmpty, driver.node.isReady { deferredOffers.publish(in: roles, driver: driver) }
     if hasLeft, driver.node.lifecycle == .disconnected || driver.node.lifecycle == .initialized {

@@ -4,14 +4,27 @@
 
 import GrapevineCore
 import GrapevineTransport
+import Synchronization
 
 /// The readers of changes. The node's thread sends; any thread subscribes.
 final class TupleFeed: Sendable {
   private let readers: ScopeIndex<TupleQueue> = ScopeIndex()
   private let walkers: ScopeIndex<SharedWalk> = ScopeIndex()
+  let mirrors: ScopeIndex<MirroredTuples> = ScopeIndex()
+  private let current: Atomic<Bool> = Atomic(false)
+  private let finished: Atomic<Bool> = Atomic(false)
+
+  /// Whether the node has stopped, so that it reports no more changes.
+  var isFinished: Bool { finished.load(ordering: .acquiring) }
+
+  /// Whether the mirrors receive the cluster's changes. The node updates it only while a mirror exists.
+  var isCurrent: Bool {
+    get { current.load(ordering: .acquiring) }
+    set { current.store(newValue, ordering: .releasing) }
+  }
 
   /// Whether there is a reader.
-  var isRead: Bool { !readers.isEmpty || !walkers.isEmpty }
+  var isRead: Bool { !readers.isEmpty || !walkers.isEmpty || !mirrors.isEmpty }
 
   /// The queues of all present readers.
   var queues: [TupleQueue] { readers.all }
@@ -44,6 +57,9 @@ final class TupleFeed: Sendable {
 
   /// Ends all sequences; from any thread.
   func finish() {
+    isCurrent = false
+    finished.store(true, ordering: .releasing)
+    _ = mirrors.finish()
     for queue in readers.finish() { queue.finish() }
     for walk in walkers.finish() { walk.finish() }
   }

@@ -33,6 +33,7 @@ extension GossipNode {
 ///
 /// ### Changes
 ///
+/// - ``Mirror``
 /// - ``TupleScope``
 /// - ``TupleWatch``
 /// - ``TupleNews``
