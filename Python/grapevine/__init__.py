@@ -4,7 +4,7 @@
 """
 
 import os
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping
 from typing import Generic, Literal
 
 from . import _node
@@ -12,8 +12,8 @@ from ._blocking import BlockingRunner, finish
 from ._feeds import Change, Event
 from ._node import TIMEOUT, AsyncNode
 from ._protocol import (
-    ConditionFailed, Data, Entry, Error, Incomplete, Loss, Member, Message, Question, Truncated, Unavailable,
-    Unconfirmed)
+    ConditionFailed, Data, Entry, Error, Incomplete, Key, Loss, Member, Message, Question, Truncated,
+    Unavailable, Unconfirmed)
 from ._streams import AsyncStream, Mirror
 
 __all__ = [
@@ -145,6 +145,21 @@ class Node:
     ) -> bool:
         """Removes a tuple, and returns whether there was one."""
         return finish(self._inner.remove(key, if_version=if_version, timeout=timeout))
+
+    def put_many(
+        self, tuples: Mapping[Key, Data] | Iterable[tuple[Data, Data]], *, expires: float | None = None,
+        renewed: float | None = None, timeout: float | None = TIMEOUT,
+    ) -> list[str]:
+        """Writes a mapping, or pairs of keys and values, and returns their versions in the same order.
+
+        It is much faster than a loop over `put`. It is not atomic: if the agent refuses a tuple, it still
+        writes the others, and the call raises Error. The timeout is for the whole call.
+        """
+        return finish(self._inner.put_many(tuples, expires=expires, renewed=renewed, timeout=timeout))
+
+    def remove_many(self, keys: Iterable[Data], *, timeout: float | None = TIMEOUT) -> int:
+        """Removes tuples, and returns how many of them existed. Like `put_many`, it is not atomic."""
+        return finish(self._inner.remove_many(keys, timeout=timeout))
 
     def watch(
         self, prefix: Data = "", *, timeout: float | None = TIMEOUT

@@ -96,12 +96,15 @@ class Listener(Feed[Message | Loss]):
 
 
 class Watch(Feed[Change[Value]]):
-    """Keeps a map. After a new connection, it reports the differences."""
+    """Keeps a map. After a new connection, it reports the differences. A quiet watch reports nothing."""
 
-    def __init__(self, request: bytes, read: Callable[[Line], Change[Value] | None]) -> None:
+    def __init__(
+        self, request: bytes, read: Callable[[Line], tuple[str, Value | None] | None], is_quiet: bool = False
+    ) -> None:
         super().__init__(request)
         self.state: dict[str, Value] = {}
-        self._read: Callable[[Line], Change[Value] | None] = read
+        self._read: Callable[[Line], tuple[str, Value | None] | None] = read
+        self._is_quiet: bool = is_quiet
         self._arriving: dict[str, Value] = {}
 
     def begin(self) -> bytes:
@@ -112,31 +115,39 @@ class Watch(Feed[Change[Value]]):
         # The first part of a joining agent's answer may be partial. A line `ready` then follows.
         if line.get("ready", "end" in line):
             old, new = self.state, self._arriving
-            self.events += [Change(key, value) for key, value in new.items() if old.get(key) != value]
-            self.events += [Change(key, None) for key in old if key not in new]
+            if not self._is_quiet:
+                self.events += [Change(key, value) for key, value in new.items() if old.get(key) != value]
+                self.events += [Change(key, None) for key in old if key not in new]
             self.state, self.is_current = new, True
-        elif (change := self._read(line)) and self._arriving.get(change.key) != change.value:
-            if self.is_current:
-                self.events.append(change)
-            if change.value is None:
-                del self._arriving[change.key]
-            else:
-                self._arriving[change.key] = change.value
+        elif pair := self._read(line):
+            key, value = pair
+            if self.is_current and not self._is_quiet and self._arriving.get(key) != value:
+                self.events.append(Change(key, value))
+            if value is not None:
+                self._arriving[key] = value
+            elif key in self._arriving:
+                del self._arriving[key]
 
 
-def tuple_watch(prefix: Data, omits_prefix: bool) -> Watch[bytes]:
-    start: int = len(protocol.to_bytes(prefix)) if omits_prefix else 0
+def tuple_watch(prefix: Data, for_mirror: bool) -> Watch[bytes]:
+    """Returns a watch of tuples. The watch of a mirror is quiet, and its keys lack the prefix."""
+    start: bytes = protocol.to_bytes(prefix) if for_mirror else b""
+    count: int = len(start)
+    # Otherwise the prefix may end within a character, and must be removed from the bytes.
+    is_ascii: bool = start.isascii()
 
-    def read(line: Line) -> Change[bytes] | None:
+    def read(line: Line) -> tuple[str, bytes | None] | None:
         if "version" not in line:
             return None
-        return Change(protocol.to_text(protocol.to_bytes(protocol.key(line))[start:]), protocol.value(line))
+        key: str = protocol.key(line)
+        rest: str = key[count:] if is_ascii else protocol.to_text(protocol.to_bytes(key)[count:])
+        return rest, protocol.value(line)
 
-    return Watch(protocol.request("tuple-watch", "prefix", prefix), read)
+    return Watch(protocol.request("tuple-watch", "prefix", prefix), read, is_quiet=for_mirror)
 
 
-def member_change(line: Line) -> Change[protocol.Member] | None:
-    return Change(line["id"], protocol.member(line)) if "status" in line else None
+def member_change(line: Line) -> tuple[str, protocol.Member | None] | None:
+    return (line["id"], protocol.member(line)) if "status" in line else None
 
 
 class Questions(Feed[Question]):

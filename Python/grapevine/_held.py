@@ -51,9 +51,16 @@ class HeldTuples:
     def _pending(self) -> deque[_Write]:
         return ledger.pending if (ledger := self._ledger) else deque()
 
+    @property
+    def _writes(self) -> list[_Write]:
+        return [*self._begun.copy().values(), *self._pending.copy()]
+
     def __contains__(self, key: str) -> bool:
-        writes: list[_Write] = [*self._begun.copy().values(), *self._pending.copy()]
-        return any(write.key == key for write in writes) or key in self._values
+        return any(write.key == key for write in self._writes) or key in self._values
+
+    def keys(self) -> set[str]:
+        """Returns all keys for which `in` is true."""
+        return {*[write.key for write in self._writes], *self._values.copy()}
 
     @property
     def is_empty(self) -> bool:

@@ -3,7 +3,7 @@
 import os
 import sys
 import weakref
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping
 from typing import TYPE_CHECKING, Any, Literal
 
 from . import _feeds as feeds
@@ -15,7 +15,8 @@ from ._followers import Follower, Followers
 from ._held import HeldTuples
 from ._keeper import CHECK_TIMEOUT, Keeper
 from ._link import Link, log
-from ._protocol import Answer, Data, Entry, Error, Line, Loss, Member, Message, Question
+from ._protocol import (
+    Answer, Data, Entry, Error, Key, Line, Loss, Member, Message, Question, Unavailable, Unconfirmed)
 from ._runner import Runner, deadline_after
 from ._streams import AsyncStream, Mirror
 
@@ -206,15 +207,46 @@ class AsyncNode:
         request: bytes = protocol.request("tuple-remove", key, *condition)
         return bool((await self._write(key, request, None, timeout))["found"])
 
+    async def put_many(
+        self, tuples: Mapping[Key, Data] | Iterable[tuple[Data, Data]], *, expires: float | None = None,
+        renewed: float | None = None, timeout: float | None = TIMEOUT,
+    ) -> list[str]:
+        """Writes a mapping, or pairs of keys and values, and returns their versions in the same order.
+
+        It is much faster than a loop over `put`. It is not atomic: if the agent refuses a tuple, it still
+        writes the others, and the call raises Error. The timeout is for the whole call.
+        """
+        options: bytes = b"".join(
+            b" " + word.encode()
+            for word in protocol.milliseconds("expires", expires) + protocol.milliseconds("renewed", renewed))
+        keys: list[Data] = []
+        requests: list[bytes] = []
+        for key, value in tuples.items() if isinstance(tuples, Mapping) else tuples:
+            data: bytes = protocol.to_bytes(value)
+            keys.append(key)
+            requests.append(b"tuple-put %b %d%b\n%b" % (protocol.key_word(key), len(data), options, data))
+        lines: list[Line] = await self._write_many(keys, requests, deadline_after(timeout))
+        return [line["version"] for line in lines[len(lines) - len(requests):]]
+
+    async def remove_many(self, keys: Iterable[Data], *, timeout: float | None = TIMEOUT) -> int:
+        """Removes tuples, and returns how many of them existed. Like `put_many`, it is not atomic."""
+        if isinstance(keys, (str, bytes)):
+            raise TypeError("keys is a single key: pass a list of keys, or call remove")
+        names: list[Data] = list(keys)
+        requests: list[bytes] = [b"tuple-remove %b\n" % protocol.key_word(key) for key in names]
+        for index in self._find_held(names):
+            self._held.forget(protocol.to_text(names[index]))
+        return sum(line["found"] for line in await self._write_many(names, requests, deadline_after(timeout)))
+
     async def watch(
         self, prefix: Data = "", *, timeout: float | None = TIMEOUT
     ) -> AsyncStream[Change[bytes]]:
         """Returns the present tuples below a prefix, and then their changes."""
-        return await self._stream(feeds.tuple_watch(prefix, omits_prefix=False), timeout)
+        return await self._stream(feeds.tuple_watch(prefix, for_mirror=False), timeout)
 
     async def mirror(self, prefix: Data = "", *, timeout: float | None = TIMEOUT) -> Mirror:
         """Returns a mapping of the tuples below a prefix, which follows their changes."""
-        watch: feeds.Watch[bytes] = feeds.tuple_watch(prefix, omits_prefix=True)
+        watch: feeds.Watch[bytes] = feeds.tuple_watch(prefix, for_mirror=True)
         stream: AsyncStream[Change[bytes]] = await self._stream(watch, timeout)
         # It comes first, so that it ends the follower if an exception interrupts this call.
         mirror: Mirror = Mirror(stream, watch, self._is_doubtful)
@@ -313,6 +345,26 @@ class AsyncNode:
         if held is None and name not in self._held:
             return (await self._ask(request, timeout, is_write=True))[-1]
         return await self._held.write(name, request, held, deadline_after(timeout))
+
+    async def _write_many(self, keys: list[Data], requests: list[bytes], deadline: float) -> list[Line]:
+        """Pipelines writes, and returns their answers after those of the writes that have ended holds."""
+        lines: list[Line] = []
+        try:
+            # A hold must end on its own connection, or the tuple would return after a restart of the agent.
+            for index in self._find_held(keys):
+                lines.append(await self._write(keys[index], requests[index], None, deadline - monotonic()))
+            answers: list[Answer] = await self._link.ask(requests, deadline, self._link.short, is_write=True)
+        except Unavailable as error:
+            if lines:
+                raise Unconfirmed(f"only {len(lines)} of {len(requests)} were sent: {error}") from None
+            raise
+        return lines + [answer[-1] for answer in answers]
+
+    def _find_held(self, keys: list[Data]) -> list[int]:
+        """Returns the positions of the keys that this process holds as ephemeral tuples."""
+        self._resume()
+        held: set[str] = self._held.keys()
+        return [index for index, key in enumerate(keys) if protocol.to_text(key) in held] if held else []
 
     async def _stream(self, feed: Feed[Event], timeout: float | None) -> AsyncStream[Event]:
         self._resume()

@@ -5,9 +5,11 @@ import fnmatch
 import functools
 import json
 import re
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, TypeVar
 
 Data = str | bytes | bytearray | memoryview
+# A mapping is invariant in its keys, so `Mapping[Data, Data]` would reject a `dict[str, str]`.
+Key = TypeVar("Key", bound=Data)
 Line = dict[str, Any]
 # The lines of one answer. The last line has `end` or `error`.
 Answer = list[Line]
@@ -121,10 +123,25 @@ def to_text(data: Data) -> str:
     return to_bytes(data).decode(errors="surrogateescape")
 
 
+def _word(data: bytes) -> bytes:
+    return _UNSAFE.sub(_escape, data) or b"%"
+
+
+def _escape(found: re.Match[bytes]) -> bytes:
+    return b"%%%02x" % found[0][0]
+
+
+def key_word(key: Data) -> bytes:
+    """Returns a key as a word of a request."""
+    data: bytes = to_bytes(key)
+    if len(data) > 255:
+        raise Error(f"a key has {len(data)} bytes, and may have at most 255", "keyTooLong")
+    return _word(data)
+
+
 def words(*items: Data) -> bytes:
     """Returns words as a line has them."""
-    line: bytes = b" ".join([
-        _UNSAFE.sub(lambda found: b"%%%02x" % found[0][0], to_bytes(item)) or b"%" for item in items])
+    line: bytes = b" ".join([_word(to_bytes(item)) for item in items])
     if len(line) > LINE_LIMIT:
         raise Error(f"a request has at most {LINE_LIMIT} bytes: use shorter keys and names, or fewer topics")
     return line
@@ -208,13 +225,14 @@ def key(line: Line) -> str:
 
 def value(line: Line) -> bytes | None:
     if "value" in line:
-        return to_bytes(line["value"])
+        return str.encode(line["value"])
     return base64.b64decode(line["valueBase64"]) if "valueBase64" in line else None
 
 
 def entry(line: Line) -> Entry:
     end: float | None = line["expiresAt"] / 1000 if "expiresAt" in line else None
-    return Entry(key(line), value(line) or b"", line["version"], end, "ephemeral" in line)
+    # This saves a call of Python code for each tuple of a list.
+    return tuple.__new__(Entry, (key(line), value(line) or b"", line["version"], end, "ephemeral" in line))
 
 
 def member(line: Line) -> Member | None:

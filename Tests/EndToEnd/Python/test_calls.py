@@ -284,3 +284,32 @@ def test_the_package_has_the_agents_version(bed):
     version = re.search(r'\nversion = "(.*)"', (ROOT / "pyproject.toml").read_text())[1]
     assert subprocess.check_output([bed.program, "--version"], text=True).split()[1] == version
     assert grapevine.__version__ == version
+
+
+def test_bulk_calls_write_and_remove_far_more_than_a_socket_holds(pair):
+    one, two = pair
+    tuples = {f"ü/{number}": b"%d" % number * 20 for number in range(20_000)} | {"ü/ %\udcff": b"\xff\n"}
+    assert len(set(one.put_many(tuples, timeout=PATIENCE))) == len(tuples)
+    with two.mirror("ü/") as mirror:
+        until(lambda: len(mirror) == len(tuples))
+        assert mirror.copy() == {key[2:]: value for key, value in tuples.items()}
+        assert one.remove_many([*tuples, "ü/0", "absent"], timeout=PATIENCE) == len(tuples)
+        until(lambda: not mirror)
+    assert (one.put_many([]), one.remove_many([])) == ([], 0)
+
+
+def test_bulk_calls_keep_the_order_end_holds_and_report_refusals(pair):
+    one, _ = pair
+    for key in "held", "gone":
+        one.put(key, "old", ephemeral=True)
+    versions = one.put_many([("k", "1"), ("held", "new"), ("k", "2")], expires=600)
+    assert [(each.value, each.version) for each in map(one.entry, ["held", "k"])] == [
+        (b"new", versions[1]), (b"2", versions[2])]
+    assert one.entry("k").expires_at and not one.entry("held").is_ephemeral
+    assert one.remove_many(["gone"]) == 1
+    assert one._inner._held.is_empty
+    with pytest.raises(grapevine.Error, match="first number 2"):
+        one.put_many({"a": "1", "long": b"x" * 20_000_000, "b": "2"}, timeout=PATIENCE)
+    assert one.get("b") == b"2"
+    with pytest.raises(TypeError):
+        one.remove_many("ab")
