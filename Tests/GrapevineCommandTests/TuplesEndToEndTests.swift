@@ -2,6 +2,7 @@
 
 import Foundation
 import GrapevineConsole
+import GrapevineControl
 import GrapevineCore
 import Synchronization
 import TestSupport
@@ -53,6 +54,32 @@ struct TuplesEndToEndTests {
         #expect(ended.code == 0, "\(ended)")
       }
     }
+  }
+
+  @Test("pipelined reads and removals receive their own answers in order, also around a refusal")
+  func pipelined() throws {
+    let pair = try Pair()
+    let keys: [String] = (0..<300).map { "k\($0)" }
+    let value = String(repeating: "v", count: 1_000)
+    let connection = try ControlConnection(path: pair.paths[0], request: "keep-open")
+    func answers(_ requests: [String], lines: Int) throws -> [JSONValue] {
+      try connection.send(Array(requests.joined().utf8))
+      return try (0..<lines).map { _ in
+        let line: [UInt8]? = try connection.next(within: 60_000)
+        return try JSONReader.read(try #require(line)[...])
+      }
+    }
+    _ = try answers([], lines: 1)
+    for key in keys { _ = try answers(["tuple-put \(key) 1000\n\(value)"], lines: 1) }
+    let read: [JSONValue] = try answers((keys + ["", "absent"]).map { "tuple-get \($0)\n" }, lines: 602)
+    #expect(read.compactMap { $0["key"]?.text } == keys)
+    #expect(read[600]["error"] != nil && read[601]["found"] == .bool(false))
+    let removals: [String] = ["k0 if-version=\(TupleReport.someVersion)"] + keys + ["k0"]
+    let removed: [JSONValue] = try answers(removals.map { "tuple-remove \($0)\n" }, lines: 302)
+    #expect(removed[0]["reason"]?.text == "condition")
+    #expect(removed[1...300].allSatisfy { $0["found"] == .bool(true) })
+    #expect(removed[301]["found"] == .bool(false))
+    pair.end()
   }
 
   /// Ends a watch as Ctrl-C does.

@@ -55,7 +55,7 @@ final class HeldTuples: Sendable {
     }
   }
 
-  /// Removes a tuple, also for a holder that is away.
+  /// Removes a tuple, also for a holder that is away, without waiting for the disk.
   func remove(_ write: TupleWrite, at node: isolated GossipNode) async throws -> Outcome {
     let present: Tuple? = node.presentTuple(write.key)
     let wasHeld: Bool = isHeld(present, at: node)
@@ -65,7 +65,7 @@ final class HeldTuples: Sendable {
       removals.withLock { if $0.count < Self.removalLimit { $0.insert(write.key.hashValue) } }
     }
     let version: TupleVersion? = try await node.tuples.remove(
-      write.key, if: write.condition, acknowledged: write.acknowledgement)
+      write.key, if: write.condition, acknowledged: .taken)
     // A tuple is only hidden while its agent restarts, or is cut off.
     if version == nil, let hidden = node.storedTuple(at: write.key), !hidden.isTombstone,
       node.presentTuple(write.key) == nil
@@ -74,10 +74,7 @@ final class HeldTuples: Sendable {
       let later = TupleVersion(clock: TupleClock(milliseconds: time), writer: node.identity)
       let tombstone = Tuple(
         key: write.key.bytes, value: [], version: later, expiresAt: nil, isEphemeral: false)
-      if try await node.tuples.merge(StoredTuple(tombstone, isTombstone: true)) {
-        if write.acknowledgement == .stored { try await node.commitTuples() }
-        return (later, true)
-      }
+      if try await node.tuples.merge(StoredTuple(tombstone, isTombstone: true)) { return (later, true) }
     }
     return (version, wasHeld)
   }

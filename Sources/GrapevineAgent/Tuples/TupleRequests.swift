@@ -7,40 +7,6 @@ import GrapevineCore
 import GrapevineTransport
 
 extension ControlRequest {
-  static func tupleGet(_ node: GossipNode) -> ControlRequest {
-    let usage = "tuple-get KEY"
-    return .ofBytes("tuple-get", usage: usage) { call, answer in
-      guard call.words.count == 1 else {
-        throw ControlFailure("found \(call.words.count) arguments; usage: \(usage)")
-      }
-      let state: ReadState = try await node.tupleReadState()
-      let tuple = await node.tuples.tuple(TupleKey(call.words[0]))
-      // As a list, since a value may be longer than the limit for other answers.
-      try await answer.list(tuple.map { [$0] } ?? []) { tuple, writer in
-        writer.object { TupleReport.fields(of: tuple, &$0) }
-      }
-      try await end(answer) {
-        $0.field("found", tuple != nil)
-        $0.fields(of: state)
-      }
-    }
-  }
-
-  static func tupleRemove(_ node: GossipNode, _ held: HeldTuples) -> ControlRequest {
-    .ofBytes("tuple-remove", usage: TupleWrite.removeUsage) { call, answer in
-      let write = try TupleWrite(remove: call.words)
-      if await node.tuples.tuple(write.key) == nil { try await awaitWholeMap(node, for: "find the tuple") }
-      if write.condition != nil { try await awaitWholeMap(node, for: "check a condition") }
-      try await reporting(answer, node) {
-        let outcome = try await held.remove(write, at: node)
-        try await end(answer) { object in
-          object.field("found", outcome.version != nil)
-          object.fields(of: outcome)
-        }
-      }
-    }
-  }
-
   static func tupleCount(_ node: GossipNode) -> ControlRequest {
     ControlRequest(name: "tuple-count", usage: "tuple-count") { words, answer in
       try check(words, of: "tuple-count")
