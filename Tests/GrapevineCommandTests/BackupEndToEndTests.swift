@@ -54,6 +54,41 @@ struct BackupEndToEndTests {
     pair.end()
   }
 
+  @Test("an import writes what a list has printed, with binary data and TTLs, however an editor saved it")
+  func importing() throws {
+    let pair = try Pair()
+    try #require(pair.tuples(0, "put", "ff00", "-", "--hex", input: Data([0xfe, 0x0a])).code == 0)
+    try #require(pair.tuples(0, "put", "short", "\"é\"", "--expires", "600s").code == 0)
+    let export = String(decoding: try pair.tuples(0, "list", "--json").output, as: UTF8.self)
+    let saved: String = "\u{feff}" + export.replacingOccurrences(of: "\n", with: "\r\n\r\n")
+    for bytes in [Data(saved.utf8), Data(saved.utf16.flatMap { [UInt8($0 & 0xff), UInt8($0 >> 8)] })] {
+      try #require(pair.tuples(0, "remove", "ff00", "--hex").code == 0)
+      try #require(pair.tuples(0, "remove", "short").code == 0)
+      try bytes.write(to: URL(fileURLWithPath: file))
+      #expect(text(try pair.tuples(0, "import", file, "--dry-run")).hasPrefix("2 tuples would be written"))
+      #expect(text(try pair.tuples(0, "import", file)) == "2 tuples were written, 0 unchanged\n")
+      #expect(try pair.tuples(0, "get", "ff00", "--hex").output == Data([0xfe, 0x0a]))
+      #expect(text(try pair.tuples(0, "get", "short", "--json")).contains("expiresAt"))
+    }
+    let again = try pair.tuples(0, "import", "-", input: Data(export.utf8))
+    #expect(text(again) == "0 tuples were written, 2 unchanged\n")
+    pair.end()
+  }
+
+  @Test("an import with an invalid line names its number, and writes nothing")
+  func invalidImport() throws {
+    let pair = try Pair()
+    let good: String = #"{"key":"a","value":"1"}"#
+    for line in [
+      "b=2", good, #"{"key":"b"}"#, #"{"value":"2"}"#, #"{"key":"b","value":"2","expiresAt":"soon"}"#,
+    ] {
+      let refused = try pair.tuples(0, "import", "-", input: Data("\(good)\n\n\(line)".utf8))
+      #expect(refused.code == 1 && refused.error.contains("line 3 "), "\(line): \(refused.error)")
+    }
+    #expect(text(try pair.tuples(0, "count")) == "0\n")
+    pair.end()
+  }
+
   @Test("a backup leaves on standard output, returns on standard input, and no file stays")
   func streams() throws {
     let pair = try Pair()

@@ -21,6 +21,19 @@ struct TuplesOutputTests {
 
   final class Record { var outcome = Outcome() }
 
+  @Test(
+    "an import shows its progress only on a terminal, and erases it at the end", arguments: [true, false])
+  func progress(isShown: Bool) throws {
+    let record = Record()
+    var output = TuplesOutput(try TuplesCall(.import, try #require(try TuplesVerb.import.table.parse(["f"]))))
+    output.showsProgress = isShown
+    output.write = { _ in true }
+    output.complain = { record.outcome.error += $0 }
+    let lines: [String] = [#"{"event":"progress","written":1,"count":2}"#, #"{"end":true,"written":2}"#]
+    for line in lines { record.outcome.code = try output.take(Array(line.utf8)) }
+    #expect(record.outcome == Outcome(error: isShown ? "\r1 of 2 tuples written\r\u{1b}[K" : "", code: 0))
+  }
+
   func run(
     _ verb: TuplesVerb, _ line: [String], _ answer: [String], isTerminal: Bool = false, isRead: Bool = true
   ) throws -> Outcome {

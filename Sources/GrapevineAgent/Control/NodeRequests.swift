@@ -24,6 +24,7 @@ extension ControlRequest {
       tupleGet(node), tuplePut(node, held, valueLimit: valueLimit), tupleRemove(node, held),
       tupleList(node), tupleWatch(node), tupleCount(node),
       tupleBackup(node, turns, sparing: own), tupleRestore(node, turns, valueLimit: valueLimit),
+      tupleImport(node, turns, valueLimit: valueLimit),
       send(node), broadcast(node), ask(node), question(node, listeners.names), reply(node),
       listen(listeners), events(listeners),
       Self.keys(keys, policy), clusterKeys(keys, of: node), links(of: node),

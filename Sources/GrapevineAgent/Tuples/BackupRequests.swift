@@ -8,6 +8,7 @@ import Grapevine
 import GrapevineConsole
 import GrapevineCore
 import GrapevineStore
+import GrapevineTransport
 import Synchronization
 
 /// Lets backups and restores run one after the other.
@@ -91,12 +92,41 @@ extension ControlRequest {
           writer.object { TupleReport.damaged(key, &$0) }
         }
         try await end(answer) { object in
-          object.field("written", restore.written)
-          object.field("unchanged", restore.unchanged)
-          object.field("leftOut", restore.leftOut)
+          object.fields(of: restore)
           object.field("damaged", findings.damaged)
           if let damage { object.field("damage", damage.reason) }
         }
+      }
+    }
+  }
+
+  static func tupleImport(_ node: GossipNode, _ turns: BackupTurns, valueLimit: Int) -> ControlRequest {
+    let usage = "tuple-import FILE [dry-run]"
+    return ControlRequest(name: "tuple-import", usage: usage) { words, answer in
+      let (path, isTrial) = try file(words, option: "dry-run", usage)
+      try await awaitWholeMap(node, for: "import tuples")
+      let version = TupleVersion(
+        clock: TupleClock(milliseconds: WallClock.milliseconds()), writer: node.identity)
+      try await reporting(answer, node) {
+        let restore: TupleRestore = try await turns.take {
+          let reader: ExportReader = try await onDisk {
+            try ExportReader(path, valueLimit: valueLimit, version: version)
+          }
+          let restore: TupleRestore = try await TupleRestore(reader, over: node, valueLimit: valueLimit)
+          guard !isTrial else { return restore }
+          var done: Int = 0
+          try await restore.write(reader) { count in
+            done += count
+            try await answer.post { writer in
+              writer.event("progress") { object in
+                object.field("written", done)
+                object.field("count", restore.written)
+              }
+            }
+          }
+          return restore
+        }
+        try await end(answer) { $0.fields(of: restore) }
       }
     }
   }

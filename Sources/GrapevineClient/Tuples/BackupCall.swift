@@ -4,7 +4,7 @@ import GrapevineConsole
 import GrapevineControl
 import GrapevinePlatform
 
-/// Runs `grapevine tuples backup` or `grapevine tuples restore`.
+/// Runs `grapevine tuples backup`, `restore` or `import`.
 struct BackupCall {
   private let files: TemporaryFiles
   private let agent: AgentFolders
@@ -29,6 +29,7 @@ struct BackupCall {
 
   /// Carries out the call, and returns the exit code.
   func run() throws -> Int32 {
+    guard call.verb != .import else { return try importLines() }
     if let path { try refuseOpenStore(path) }
     return try call.verb == .backup ? backUp() : restore()
   }
@@ -61,6 +62,32 @@ struct BackupCall {
     }
     do { return try TuplesCommand.ask(call, TuplesOutput(call)) } catch {
       throw ControlFailure(error.description.replacing(call.file, with: path ?? "on standard input"))
+    }
+  }
+
+  private func importLines() throws -> Int32 {
+    let source = OpenFile(
+      descriptor: path.map { open($0, O_RDONLY | O_CLOEXEC) } ?? 0, name: path ?? "standard input")
+    guard source.descriptor >= 0 else { throw ControlFailure("\(source.name) cannot be read", error: errno) }
+    defer { if path != nil { close(source.descriptor) } }
+    var mark: [UInt8] = [0, 0]
+    let isUTF16: Bool = pread(source.descriptor, &mark, 2, 0) == 2 && mark.sorted() == [0xfe, 0xff]
+    try files.create(call.file, for: agent.owner) { copy in
+      if isUTF16 {
+        guard Standard.write(try converted(source), to: copy.descriptor) else {
+          throw ControlFailure("\(copy.name) cannot be written", error: errno)
+        }
+      } else if try source.copy(to: copy) == 0, path == nil {
+        throw ControlFailure("standard input is empty: redirect tuples to it, and run kubectl exec with -i")
+      }
+    }
+    return try TuplesCommand.ask(call, TuplesOutput(call))
+  }
+
+  /// Returns a UTF-16 file as UTF-8, which the agent reads. The limit bounds the memory for the conversion.
+  private func converted(_ source: OpenFile) throws(ControlFailure) -> [UInt8] {
+    do { return try readText(path ?? "/dev/stdin", limit: 256 << 20) } catch {
+      throw ControlFailure("the tuples cannot be read from \(source.name), \(error.reason)")
     }
   }
 

@@ -28,7 +28,7 @@ struct TuplesCall: Sendable, Equatable {
   /// The keys to list or watch.
   var scope = TupleScope.everything
   var renewals = false
-  /// The file of a backup; `-` for a standard stream.
+  /// The file of a backup or an import; `-` for a standard stream.
   var file = ""
   /// Whether that may replace another one.
   var replaces = false
@@ -50,7 +50,7 @@ struct TuplesCall: Sendable, Equatable {
     isHex = arguments.has("--hex")
     switch verb {
     case .count: break
-    case .backup, .restore: file = try path(arguments.operand ?? "")
+    case .backup, .restore, .import: file = try path(arguments.operand ?? "")
     case .get, .remove, .put, .hold: write.key = try key(arguments.operand ?? "", "KEY")
     case .list, .watch:
       if let prefix = arguments.operand { scope = .prefix(try key(prefix, "PREFIX")) }
@@ -101,7 +101,8 @@ struct TuplesCall: Sendable, Equatable {
     case .watch: return (scope.line(renewals: renewals), [])
     case .count: return ("tuple-count", [])
     case .backup: return ("tuple-backup \(ControlLine.escaped(file))" + (replaces ? " replace" : ""), [])
-    case .restore: return ("tuple-restore \(ControlLine.escaped(file))" + (isTrial ? " dry-run" : ""), [])
+    case .restore, .import:
+      return ("tuple-\(verb.rawValue) \(ControlLine.escaped(file))" + (isTrial ? " dry-run" : ""), [])
     }
   }
 

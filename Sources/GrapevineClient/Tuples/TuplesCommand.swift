@@ -98,7 +98,7 @@ package enum TuplesCommand {
     switch verb {
     case .get, .list, .watch, .count: readPatience
     case .put, .hold, .remove: writePatience
-    case .backup, .restore: backupPatience
+    case .backup, .restore, .import: backupPatience
     }
   }
 
@@ -111,7 +111,10 @@ package enum TuplesCommand {
     let connection = try ControlConnection(
       path: path, request: request.line, value: request.value, lineLimit: lineLimit)
     let patience = patience(of: call.verb)
+    defer { _ = output.flush() }
+    output.isBuffered = call.verb == .list || call.verb == .watch
     while true {
+      if output.isBuffered, connection.isDrained, !output.flush() { return ExitCode.success }
       guard let line = try connection.next(within: output.hasEnd ? nil : patience) else {
         if connection.isUnread { return ExitCode.success }
         throw ControlFailure("the agent at \(path) has disconnected")

@@ -18,6 +18,15 @@ struct TuplesOutput {
   var complain: (String) -> Void = { Standard.error($0) }
   /// Whether the output is a terminal, where each line must end.
   var isTerminal = isatty(1) == 1
+  /// Whether `complain` writes to a terminal, where an import shows its progress.
+  var showsProgress: Bool = isatty(2) == 1
+  /// Whether lines are collected until `flush`, which saves a system call per line.
+  var isBuffered: Bool = false
+  private var buffer: [UInt8] = []
+  private var hasProgressLine: Bool = false
+
+  /// The buffer is written when it reaches the capacity of a pipe.
+  private static let bufferBytes: Int = 64 << 10
 
   init(_ call: TuplesCall) { self.call = call }
 
@@ -26,7 +35,13 @@ struct TuplesOutput {
   /// - Returns: The exit code once all is done; nil while more is expected.
   /// - Throws: `ControlFailure` when the line is an error or no line of an agent.
   mutating func take(_ line: [UInt8]) throws(ControlFailure) -> Int32? {
+    // The JSON of a tuple is printed as it is, so it needs no parsing.
+    if call.isJSON, isBuffered, line.starts(with: #"{"key"#.utf8) { return print(line, orText: nil) }
     let value = try JSONValue(response: line)
+    if call.verb == .import {
+      if value["event"]?.text == "progress" { return show(progress: value) }
+      _ = flush()
+    }
     if value["reason"]?.text == "condition", let reason = value["error"]?.text {
       complain("grapevine tuples \(call.verb.rawValue): \(Terminal.printable(reason))\n")
       return print(line, orText: nil) ?? ExitCode.condition
@@ -57,9 +72,25 @@ struct TuplesOutput {
     }
   }
 
+  /// Writes the buffered lines, and erases the progress line. Returns false when the reader has closed the output.
+  mutating func flush() -> Bool {
+    if exchange(&hasProgressLine, with: false) { complain("\r\u{1b}[K") }
+    defer { buffer.removeAll(keepingCapacity: true) }
+    return buffer.isEmpty || write(buffer)
+  }
+
+  private mutating func show(progress: JSONValue) -> Int32? {
+    guard showsProgress else { return nil }
+    let (written, count): (UInt64, UInt64) = (progress["written"]?.count ?? 0, progress["count"]?.count ?? 0)
+    complain("\r\(written) of \(counted(count, "tuple")) written")
+    hasProgressLine = true
+    return nil
+  }
+
   /// Prints the last line of a response; in a watch, the line after the present tuples.
   private mutating func take(end: JSONValue, _ line: [UInt8]) -> Int32? {
     hasEnd = true
+    guard flush() else { return ExitCode.success }
     Readiness.warning(for: end, of: "tuples " + call.verb.rawValue).map(complain)
     if end["held"]?.truth == true {
       complain(
@@ -82,11 +113,11 @@ struct TuplesOutput {
     case .backup:
       let tuples = "\(counted(count, "tuple")) \(count == 1 ? "is" : "are")"
       return print(line, orText: "\(tuples) in \(end["file"]?.text ?? call.file)") ?? ExitCode.success
-    case .restore: return take(restored: end, line)
+    case .restore, .import: return take(restored: end, line)
     }
   }
 
-  private func take(restored end: JSONValue, _ line: [UInt8]) -> Int32 {
+  private mutating func take(restored end: JSONValue, _ line: [UInt8]) -> Int32 {
     guard let written = end["written"]?.count else { return ExitCode.failure }
     let (leftOut, damaged): (UInt64, UInt64) = (end["leftOut"]?.count ?? 0, end["damaged"]?.count ?? 0)
     var text = "\(counted(written, "tuple")) "
@@ -109,8 +140,10 @@ struct TuplesOutput {
   /// Prints the line as it was received, or its text.
   ///
   /// - Returns: The code to end with when the reader of the output has closed it.
-  private func print(_ line: [UInt8], orText text: String?) -> Int32? {
+  private mutating func print(_ line: [UInt8], orText text: String?) -> Int32? {
     guard let bytes = call.isJSON ? line : text.map({ Array($0.utf8) }) else { return nil }
-    return write(bytes + [UInt8(ascii: "\n")]) ? nil : ExitCode.success
+    buffer += bytes
+    buffer.append(UInt8(ascii: "\n"))
+    return isBuffered && buffer.count < Self.bufferBytes || flush() ? nil : ExitCode.success
   }
 }

@@ -4,7 +4,7 @@ import GrapevineConsole
 
 /// The verbs for tuples.
 package enum TuplesVerb: String, CaseIterable, Sendable {
-  case get, put, hold, remove, list, watch, count, backup, restore
+  case get, put, hold, remove, list, watch, count, backup, restore, `import`
 
   static var names: String { allCases.map(\.rawValue).joined(separator: ", ") }
 
@@ -19,6 +19,7 @@ package enum TuplesVerb: String, CaseIterable, Sendable {
     case .count: "Count tuples"
     case .backup: "Save all tuples to a file"
     case .restore: "Restore tuples from a backup"
+    case .import: "Write the tuples that list --json has printed"
     }
   }
 
@@ -26,7 +27,7 @@ package enum TuplesVerb: String, CaseIterable, Sendable {
     switch self {
     case .get, .list, .count: .read
     case .watch: .watch
-    case .put, .hold, .remove, .backup, .restore: .write
+    case .put, .hold, .remove, .backup, .restore, .import: .write
     }
   }
 
@@ -41,6 +42,7 @@ package enum TuplesVerb: String, CaseIterable, Sendable {
     case .count: Self.countTable
     case .backup: Self.backupTable
     case .restore: Self.restoreTable
+    case .import: Self.importTable
     }
   }
 
@@ -54,6 +56,8 @@ package enum TuplesVerb: String, CaseIterable, Sendable {
     name: "--no-wait", value: .flag,
     help: "Do not wait for the write to reach the agent's disk. Has no effect if the agent runs without "
       + "--data")
+  private static let dryRun = Option(
+    name: "--dry-run", value: .flag, help: "Count the tuples that would be written, without writing them")
   private static let prefix = Operand(
     name: "PREFIX", help: "Include only keys with this prefix. Without it, all keys", takesBytes: true)
   private static let key = Operand(
@@ -282,8 +286,7 @@ package enum TuplesVerb: String, CaseIterable, Sendable {
     summary: "Restores a backup into the running cluster, overwriting the same keys on all members.",
     options: [
       .agent, Readiness.option,
-      Option(
-        name: "--dry-run", value: .flag, help: "Count the tuples that would be written, without writing them"),
+      dryRun,
       .agentJSON,
     ],
     operands: [
@@ -309,5 +312,28 @@ package enum TuplesVerb: String, CaseIterable, Sendable {
       grapevine tuples restore tuples.backup
       kubectl exec -i grapevine-0 -- grapevine tuples restore - < tuples.backup
       mkdir -m 700 data && cp tuples.backup data/tuples.sqlite && grapevine agent --data data
+      """)
+
+  private static let importTable = CommandLineTable(
+    name: "tuples import",
+    summary: "Writes tuples from JSON lines, overwriting the same keys on all members.",
+    options: [.agent, Readiness.option, dryRun, .agentJSON],
+    operands: [
+      Operand(
+        name: "FILE", help: "The output of 'grapevine tuples list --json', or - for standard input",
+        isRequired: true)
+    ],
+    notes: """
+      Each line is a JSON object with "key" or "keyHex", and "value" or "valueBase64". A tuple with
+      "expiresAt" expires at that time, in milliseconds since 1970. Expired and ephemeral tuples are
+      skipped, and other keys are not affected.
+
+      If a line is invalid, a key occurs twice, or the tuples do not fit in the map, nothing is written.
+      """,
+    exitCodes: codes(),
+    example: """
+      grapevine tuples list flags/ --json > flags.jsonl
+      grapevine tuples import flags.jsonl --dry-run
+      grapevine tuples import - < flags.jsonl
       """)
 }

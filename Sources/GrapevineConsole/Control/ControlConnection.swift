@@ -19,6 +19,9 @@ package final class ControlConnection {
   /// Whether a watch ended because the reader of its output is gone.
   package private(set) var isUnread = false
 
+  /// Whether `next` has returned all bytes that were received.
+  package var isDrained: Bool { start == incoming.count }
+
   /// The buffer of one read.
   private var scratch = [UInt8](repeating: 0, count: 64 << 10)
   /// The longest line about members. Chosen here: far beyond a member with the most and longest tags.
