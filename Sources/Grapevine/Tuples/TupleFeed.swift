@@ -51,7 +51,7 @@ final class TupleFeed: Sendable {
   }
 
   /// Returns the subscription of a walk, which ends at once when the feed has ended.
-  func subscribe(_ walk: SharedWalk, to scope: TupleScope = .everything) -> Subscription<SharedWalk> {
+  func subscribe(_ walk: SharedWalk, to scope: TupleScope) -> Subscription<SharedWalk> {
     walkers.subscribe(walk, to: scope) { walk.finish() }
   }
 

@@ -29,7 +29,7 @@ package struct TuplePieces {
     let (signals, signal) = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
     let isOneKey: Bool = if case .key = scope { true } else { false }
     let walk: SharedWalk = SharedWalk(TupleWalk(prefix: scope.start, isOneKey: isOneKey, purpose), signal)
-    subscription = follows ? node.client.tuples.subscribe(walk) : Subscription(walk) {}
+    subscription = follows ? node.client.tuples.subscribe(walk, to: scope) : Subscription(walk) {}
     (self.node, self.purpose, self.signals) = (node, purpose, signals.makeAsyncIterator())
   }
 
