@@ -35,8 +35,11 @@ struct TuplesOutput {
   /// - Returns: The exit code once all is done; nil while more is expected.
   /// - Throws: `ControlFailure` when the line is an error or no line of an agent.
   mutating func take(_ line: [UInt8]) throws(ControlFailure) -> Int32? {
-    // The JSON of a tuple is printed as it is, so it needs no parsing.
-    if call.isJSON, isBuffered, line.starts(with: #"{"key"#.utf8) { return print(line, orText: nil) }
+    if isBuffered, line.starts(with: #"{"key"#.utf8) {
+      // The JSON of a tuple is printed as it is, so it needs no parsing.
+      if call.isJSON { return print(line, orText: nil) }
+      if let tuple = TupleRecord(listed: line) { return print(line, orText: tuple.text(isHex: call.isHex)) }
+    }
     let value = try JSONValue(response: line)
     if call.verb == .import {
       if value["event"]?.text == "progress" { return show(progress: value) }

@@ -12,17 +12,32 @@ package struct TupleRecord: Equatable {
   /// The longest part of a value that is shown in text. Chosen here: three lines of a terminal.
   static let shownLimit = 256
 
+  /// The fields of a line that describe a tuple.
+  private struct Fields: Decodable {
+    var key: String?
+    var keyHex: String?
+    var value: String?
+    var valueBase64: String?
+  }
+
   package init?(_ line: JSONValue) {
-    if let text = line["key"]?.text {
-      key = Array(text.utf8)
-    } else if let bytes = line["keyHex"]?.text.flatMap({ Hexadecimal.bytes($0) }) {
-      key = bytes
-    } else {
-      return nil
-    }
-    value =
-      line["value"]?.text.map { Array($0.utf8) }
-      ?? line["valueBase64"]?.text.flatMap { Base64.decode($0) }
+    self.init(
+      Fields(
+        key: line["key"]?.text, keyHex: line["keyHex"]?.text, value: line["value"]?.text,
+        valueBase64: line["valueBase64"]?.text))
+  }
+
+  /// Reads a line of a list. It skips the other fields, which is several times as fast as reading a `JSONValue`.
+  package init?(listed line: [UInt8]) {
+    guard let fields = try? JSONReader.read(line[...], as: Fields.self) else { return nil }
+    self.init(fields)
+  }
+
+  private init?(_ fields: Fields) {
+    guard let key = fields.key.map({ Array($0.utf8) }) ?? fields.keyHex.flatMap({ Hexadecimal.bytes($0) })
+    else { return nil }
+    self.key = key
+    value = fields.value.map { Array($0.utf8) } ?? fields.valueBase64.flatMap { Base64.decode($0) }
   }
 
   /// Key and value as text.
@@ -54,7 +69,11 @@ package struct TupleRecord: Equatable {
 
   /// As of messages, but with tabs, which stand between key and value.
   private static func printable(_ text: String) -> String {
-    text.split(separator: "\t", omittingEmptySubsequences: false).map { Terminal.printable(String($0)) }
-      .joined(separator: "\\x09")
+    // Most text is printable ASCII, and splitting it by `Character` is slow.
+    if text.utf8.allSatisfy({ (0x20..<0x7f).contains($0) }) { return text }
+    return text.split(separator: "\t", omittingEmptySubsequences: false).map {
+      Terminal.printable(String($0))
+    }
+    .joined(separator: "\\x09")
   }
 }
