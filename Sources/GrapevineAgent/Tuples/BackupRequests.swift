@@ -39,7 +39,7 @@ extension ControlRequest {
       let (path, replaces) = try file(words, option: "replace", usage)
       try await onDisk { try own.refuse(path) }
       try await awaitWholeMap(node, for: "write a backup")
-      try await reporting(answer, node) {
+      try await reporting(answer) {
         let count: Int = try await turns.take {
           try await back(up: node, to: try await onDisk { try BackupWriter(path, replaces: replaces) })
         }
@@ -80,7 +80,7 @@ extension ControlRequest {
     return ControlRequest(name: "tuple-restore", usage: usage) { words, answer in
       let (path, isTrial) = try file(words, option: "dry-run", usage)
       try await awaitWholeMap(node, for: "restore a backup")
-      try await reporting(answer, node) {
+      try await reporting(answer) {
         let (restore, findings, damage) = try await turns.take {
           let reader: BackupReader = try await onDisk { try BackupReader(path) }
           let restore: TupleRestore = try await TupleRestore(reader, over: node, valueLimit: valueLimit)
@@ -107,7 +107,7 @@ extension ControlRequest {
       try await awaitWholeMap(node, for: "import tuples")
       let version = TupleVersion(
         clock: TupleClock(milliseconds: WallClock.milliseconds()), writer: node.identity)
-      try await reporting(answer, node) {
+      try await reporting(answer) {
         let restore: TupleRestore = try await turns.take {
           let reader: ExportReader = try await onDisk {
             try ExportReader(path, valueLimit: valueLimit, version: version)

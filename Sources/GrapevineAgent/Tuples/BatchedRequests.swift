@@ -28,7 +28,7 @@ extension ControlRequest {
       var keys: ArraySlice<TupleKey> = [TupleKey(call.words[0])] + more.map(\.0)
       while !keys.isEmpty {
         var answered: Int = 1
-        try await reporting(answer, node) {
+        try await reporting(answer) {
           let (tuples, state): ([Tuple?], ReadState) = try await readFirst(of: keys, at: node)
           answered = tuples.count
           try await answer.send { writer in
@@ -142,7 +142,7 @@ extension ControlRequest {
     fields: (inout JSONWriter, HeldTuples.Outcome) -> Void
   ) async throws {
     for result in results {
-      try await reporting(answer, node) {
+      try await reporting(answer) {
         let outcome: HeldTuples.Outcome = try result.get()
         try await end(answer) { fields(&$0, outcome) }
       }

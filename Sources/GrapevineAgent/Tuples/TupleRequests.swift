@@ -65,13 +65,12 @@ extension ControlRequest {
 
   /// Answers with an error that programs can distinguish from others, when the body throws one.
   nonisolated(nonsending) static func reporting(
-    _ answer: ControlAnswer, _ node: GossipNode, _ body: nonisolated(nonsending) () async throws -> Void
+    _ answer: ControlAnswer, _ body: nonisolated(nonsending) () async throws -> Void
   ) async throws {
     do {
       try await body()
     } catch let error as TupleError {
-      let removals = error == .full ? await node.tuples.removals : nil
-      try await answer.post { TupleReport.error(error, &$0, removals: removals) }
+      try await answer.post { TupleReport.error(error, &$0) }
     } catch let error as ControlFailure {
       try await answer.server.post(ControlServer.line("\(error)", reason: error.reason), to: answer.client)
     } catch let error as TupleStoreError {

@@ -72,16 +72,9 @@ package enum TupleReport {
   }
 
   /// A write that was refused, as a line; `reason` is for programs.
-  ///
-  /// - Parameter removals: The removals that occupy slots of the full map.
-  package static func error(
-    _ error: TupleError, _ output: inout JSONWriter, removals: TupleRemovals? = nil
-  ) {
-    let places = removals.map {
-      "; \($0.count) tombstones occupy slots, usually for 250 s, and until \(WallClock.date($0.until)) at the latest"
-    }
+  package static func error(_ error: TupleError, _ output: inout JSONWriter) {
     output.object { object in
-      object.field("error", text(of: error) + (places ?? ""))
+      object.field("error", text(of: error))
       object.field("reason", reason(of: error))
       if case .conditionFailed(let present?) = error { object.field("present", present.description) }
     }
