@@ -2,7 +2,8 @@
 
 Usage: beside_redis.py GRAPEVINE BROKERS
 
-One process sends messages of 100 bytes, and another receives them. Exit code 2 means a missed target.
+One process sends messages of 100 bytes, and another receives them. The first also loads, reads and removes
+keys in bulk. Exit code 2 means a missed target.
 """
 
 import functools
@@ -25,12 +26,16 @@ ROUNDS: int = 5
 PAYLOAD: bytes = b"x" * 100
 # Messages of a pipelined call.
 BATCH: int = 100
+KEYS: list[str] = [f"bulk/{number}" for number in range(10_000)]
 
 
 class Client(Protocol):
     def send(self, topic: str, messages: list[bytes]) -> None: ...
     def listen(self, topic: str) -> Iterator[bytes]: ...
     def reader(self) -> Callable[[], object]: ...
+    def load(self) -> object: ...
+    def read_all(self) -> object: ...
+    def remove_all(self) -> object: ...
 
 
 class Package:
@@ -49,6 +54,15 @@ class Package:
         self._node.put("flags/checkout", "on")
         flags: grapevine.Mirror = self._node.mirror("flags/")
         return lambda: flags["checkout"]
+
+    def load(self) -> object:
+        return self._node.put_many(dict.fromkeys(KEYS, PAYLOAD))
+
+    def read_all(self) -> object:
+        return self._node.entries("bulk/")
+
+    def remove_all(self) -> object:
+        return self._node.remove_many(KEYS)
 
 
 class RedisPy:
@@ -73,6 +87,15 @@ class RedisPy:
     def reader(self) -> Callable[[], object]:
         self._redis.set("flags/checkout", "on")
         return lambda: self._redis.get("flags/checkout")
+
+    def load(self) -> object:
+        return self._redis.mset(dict.fromkeys(KEYS, PAYLOAD))
+
+    def read_all(self) -> object:
+        return self._redis.mget(KEYS)
+
+    def remove_all(self) -> object:
+        return self._redis.delete(*KEYS)
 
 
 def echo(connect: Callable[[], Client], is_listening: Any) -> None:
@@ -109,6 +132,9 @@ def measure(client: Client, replies: Iterator[bytes], read: Callable[[], object]
         f"messages a second, {BATCH} a call": rate(300, BATCH),
         "round trip, µs": statistics.median(microseconds(lambda: rate(0, 0), 1) for _ in range(500)),
         "read of a flag, µs": microseconds(read, 5_000),
+        "bulk load, µs a key": microseconds(client.load, 1) / len(KEYS),
+        "bulk read, µs a key": microseconds(client.read_all, 1) / len(KEYS),
+        "bulk removal, µs a key": microseconds(client.remove_all, 1) / len(KEYS),
     }
 
 
@@ -147,7 +173,7 @@ def main(program: str, brokers: Path) -> int:
         own, other = (statistics.median(run[side][name] for run in runs) for side in (0, 1))
         ratios.append(statistics.median(run[0][name] / run[1][name] for run in runs))
         print(f"| {name} | {own:,.1f} | {other:,.1f} | {ratios[-1]:.3f} |")
-    return 0 if min(ratios[:2]) >= 0.5 and ratios[3] <= 0.01 else 2
+    return 0 if min(ratios[:2]) >= 0.5 and ratios[3] <= 0.01 and max(ratios[4:]) <= 3 else 2
 
 
 if __name__ == "__main__":
