@@ -93,8 +93,8 @@ struct TupleComparison: ~Copyable {
   private(set) var terms: Terms = Terms()
   private var progress: Progress = Progress()
   private var decoder: SketchDecoder
-  /// Tags of the versions that this exchange no longer needs, indexed by their hashes. After a collision, a version is
-  /// requested again.
+  /// Tags of the versions that this exchange no longer needs, in a hash table with linear probing. The low byte of
+  /// a tag names its comparison, so the table need not be cleared.
   private let settled: FixedTable<UInt32>
 
   init(symbolLimit: Int) {
@@ -225,10 +225,12 @@ extension TupleComparison {
     return true
   }
 
-  /// Asks for a quarter more than there are.
+  /// Asks for a quarter more symbols than there are. On a long path, where each round costs more than spare symbols do,
+  /// it asks for up to twice as many.
   private mutating func askMore(_ link: TupleLink, now: Instant) -> Outcome? {
     guard !decoder.isStuck, progress.asked < progress.most else { return .undecodable }
-    let more = min(max(Self.firstSymbols, progress.asked / 4), Self.symbolsAtOnce)
+    let quarters: Int = min(max(1, Int(link.pathTime / 75_000_000)), 4)
+    let more = min(max(Self.firstSymbols, progress.asked * quarters / 4), Self.symbolsAtOnce)
     progress.asked = min(progress.asked + more, progress.most)
     ask(link, now: now)
     return nil
@@ -333,9 +335,20 @@ extension TupleComparison {
   /// would never hold all the versions that the sketch named.
   func settle(_ hash: UInt64) { if isExchanging { settled[position(of: hash)] = tag(of: hash) } }
 
-  private func position(of hash: UInt64) -> Int { Int(truncatingIfNeeded: hash) & (settled.count - 1) }
+  /// Returns where the tag of a version is, or belongs. If that part of the table is full, the version is requested again.
+  private func position(of hash: UInt64) -> Int {
+    let (wanted, mask): (UInt32, Int) = (tag(of: hash), settled.count - 1)
+    var position: Int = Int(truncatingIfNeeded: hash) & mask
+    for _ in 0..<16 {
+      guard settled[position] != wanted, settled[position] & 0xff == wanted & 0xff else { break }
+      position = (position + 1) & mask
+    }
+    return position
+  }
 
-  private func tag(of hash: UInt64) -> UInt32 { UInt32(truncatingIfNeeded: hash >> 32) ^ terms.number }
+  private func tag(of hash: UInt64) -> UInt32 {
+    UInt32(truncatingIfNeeded: hash >> 40) << 8 | terms.number & 0xff | 1
+  }
 
   /// Handles a neighbour's reply that it no longer has a requested version.
   mutating func didLearnGone(_ reply: ValuePiece, from slot: Int) {

@@ -76,8 +76,12 @@ extension TupleMap {
       let isApart = isApart(record)
       guard writer.remaining >= record.length(isApart: isApart) else { break }
       record.write(to: &writer, origin: 0, apart: isApart ? table[place].hash : nil)
+      // The broadcast of a new value is probably still on its way. Otherwise the neighbour requests the value.
+      let isUnderWay: Bool =
+        !streams.hasWanted(slot) && comparison.hasPush(slot) && !isReplica && !handover.isActive
+        && record.clock.milliseconds + Self.settleMilliseconds > comparison.terms.startedAt.milliseconds
       didSend(slot)
-      if isApart, links[slot].takesValues { outgoing.follow(table[place].hash, on: slot) }
+      if isApart, links[slot].takesValues, !isUnderWay { outgoing.follow(table[place].hash, on: slot) }
       count += 1
     }
     if count == 0 { writer.truncate(to: head) } else { writer.overwrite(at: head + 1, with: count) }

@@ -239,8 +239,8 @@ extension IncomingValues {
 
   func isDue(_ index: Int, now: Instant) -> Bool { now >= assemblies[index].deadline }
 
-  /// Makes a complete value due in the next step.
-  func putOff(_ index: Int, now: Instant) { assemblies[index].deadline = now }
+  /// Makes a complete value due again shortly.
+  func putOff(_ index: Int, now: Instant) { assemblies[index].deadline = now + 1_000_000 }
 
   /// Requests a value again that has timed out, or abandons it.
   mutating func retry(_ index: Int, _ links: borrowing FixedTable<TupleLink>, now: Instant) {

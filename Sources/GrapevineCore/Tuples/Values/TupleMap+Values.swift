@@ -68,7 +68,7 @@ extension TupleMap {
       counters.tuplesRefusedSize &+= 1
     } else {
       switch take(record, now: now, counters: &counters, into: &changes) {
-      // There is room for its change after the next step.
+      // There is room soon: for its change after the next step, and in the table once queued removals are sent.
       case .deferred: return incoming.putOff(index, now: now)
       case .taken, .stale: comparison.settle(incoming.hash(index))
       case .refused: break
