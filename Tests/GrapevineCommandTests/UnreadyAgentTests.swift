@@ -66,16 +66,21 @@ struct UnreadyAgentTests {
   @Test func `a part of the map is no backup, decides no condition, and is reported by leave`() throws {
     let folder = try TemporaryDirectory()
     let (first, second) = (folder.file("first"), folder.file("second"))
-    let giver = try WatchedAgent(["--rate-limit", "16KB/s", "--tuple-handover", "0.5"], control: first)
-    let address = try giver.address()
-    try #require(giver.connects())
-    // Six minutes at that rate.
+    let data = ["--data", folder.file("data")]
+    let loader = try WatchedAgent(data, control: first)
+    try #require(loader.connects())
     for number in 0..<90 {
       let put = try RunningProgram.tuples(
         ["put", "key/\(number)", "-"], at: first, input: Data(count: 64_000))
       try #require(put.code == 0)
     }
-    let newcomer = try WatchedAgent(join: address, control: second)
+    // After a restart, no broadcast of these writes is left for which a leaving agent would wait.
+    loader.signal(SIGTERM)
+    try #require(loader.finish().code == 0)
+    // The map needs six minutes at this rate.
+    let giver = try WatchedAgent(
+      data + ["--rate-limit", "16KB/s", "--tuple-handover", "0.5"], control: first)
+    let newcomer = try WatchedAgent(join: try giver.address(), control: second)
     _ = try newcomer.address()
     try #require(
       blockUntil {

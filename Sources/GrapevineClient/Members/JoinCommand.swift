@@ -62,8 +62,8 @@ package enum LeaveCommand {
     ],
     example: "grapevine leave --agent 7946")
 
-  /// Milliseconds for the agent to leave. Chosen here: beyond its own limits, which are a minute for messages that wait.
-  private static let patience: Int32 = 90_000
+  /// Milliseconds for the agent to leave. It may wait a minute for its rate limit, and another for its neighbours.
+  private static let patience: Int32 = 150_000
 
   package static func main(_ list: [String]) throws(UsageError) -> Int32 {
     guard let arguments = try table.parse(list) else { return Standard.output(table.help) }
