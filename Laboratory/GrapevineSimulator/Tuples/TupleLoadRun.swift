@@ -90,6 +90,8 @@ extension TupleLoadRun {
     let writer: TupleLoadPlan.Writer = plan.writers[index]
     var due: Int = Int((second - writer.start) * writer.perSecond)
     if case .bulkImport(let count) = writer.kind { due = min(due, count) }
+    // A longer backlog of expiring keys would be alive all at once, and rightly fill the map.
+    if case .expiry = writer.kind { made[index] = max(made[index], due - Int(writer.perSecond)) }
     do throws(TupleError) {
       while made[index] < due {
         try write(made[index], of: writer, prefix: "\(index)/")
