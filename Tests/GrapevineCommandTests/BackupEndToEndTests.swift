@@ -81,6 +81,7 @@ struct BackupEndToEndTests {
     let good: String = #"{"key":"a","value":"1"}"#
     for line in [
       "b=2", good, #"{"key":"b"}"#, #"{"value":"2"}"#, #"{"key":"b","value":"2","expiresAt":"soon"}"#,
+      #"{"key":"b","value":"2","expiresAt":4000000000}"#,
     ] {
       let refused = try pair.tuples(0, "import", "-", input: Data("\(good)\n\n\(line)".utf8))
       #expect(refused.code == 1 && refused.error.contains("line 3 "), "\(line): \(refused.error)")

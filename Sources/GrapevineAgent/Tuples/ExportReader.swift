@@ -87,11 +87,16 @@ final class ExportReader: RestoreSource, @unchecked Sendable {
     guard expiry == .null || expiry.count ?? .max <= version.clock.milliseconds + Self.longestLifetime else {
       throw invalid("needs milliseconds since 1970 in \"expiresAt\", at most 10 years from now")
     }
+    guard expiry.count ?? .max >= Self.earliestExpiry else {
+      throw invalid("needs milliseconds since 1970 in \"expiresAt\", not seconds or a TTL")
+    }
     return Tuple(
       key: record.key, value: value, version: version, expiresAt: expiry.count,
       isEphemeral: json["ephemeral"] == .bool(true))
   }
 
+  /// A date in 1973. A smaller number is a date in seconds or a TTL, and its tuple would be skipped as expired.
+  private static let earliestExpiry: UInt64 = 100_000_000_000
   /// The longest TTL of a tuple, 10 years, in milliseconds.
   private static let longestLifetime: UInt64 = 315_576_000_000
 
