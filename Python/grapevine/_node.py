@@ -349,15 +349,24 @@ class AsyncNode:
     async def _write_many(self, keys: list[Data], requests: list[bytes], deadline: float) -> list[Line]:
         """Pipelines writes, and returns their answers after those of the writes that have ended holds."""
         lines: list[Line] = []
+        refusal: Error | None = None
         try:
             # A hold must end on its own connection, or the tuple would return after a restart of the agent.
             for index in self._find_held(keys):
-                lines.append(await self._write(keys[index], requests[index], None, deadline - monotonic()))
+                try:
+                    timeout: float = deadline - monotonic()
+                    lines.append(await self._write(keys[index], requests[index], None, timeout))
+                except (Unavailable, Unconfirmed):
+                    raise
+                except Error as error:
+                    refusal = refusal or error
             answers: list[Answer] = await self._link.ask(requests, deadline, self._link.short, is_write=True)
         except Unavailable as error:
             if lines:
                 raise Unconfirmed(f"only {len(lines)} of {len(requests)} were sent: {error}") from None
             raise
+        if refusal:
+            raise refusal
         return lines + [answer[-1] for answer in answers]
 
     def _find_held(self, keys: list[Data]) -> list[int]:

@@ -313,3 +313,11 @@ def test_bulk_calls_keep_the_order_end_holds_and_report_refusals(pair):
     assert one.get("b") == b"2"
     with pytest.raises(TypeError):
         one.remove_many("ab")
+
+
+def test_put_many_writes_the_other_tuples_when_a_held_key_is_refused(pair):
+    one, _ = pair
+    one.put("held", "old", ephemeral=True)
+    with pytest.raises(grapevine.Error, match="first number 2"):
+        one.put_many({"a": "1", "held": b"x" * 70_000, "b": "2"})
+    assert [one.get(key) for key in ("a", "held", "b")] == [b"1", b"old", b"2"]
