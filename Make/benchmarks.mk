@@ -20,7 +20,7 @@ bench-etcd: linux agent-packages  ## Measure: Measure tuples beside etcd (Linux;
 	$(if $(BUILT),,$(RELEASE) --product grapevine)
 	PYTHONPATH=Tests/EndToEnd /usr/bin/python3 -B Laboratory/Benchmarks/tuples/beside_etcd.py $(RELEASE_BIN)/grapevine $(or $(ETCD),.build/etcd/usr/bin/etcd)
 
-bench-python: linux agent-packages brokers  ## Measure: Measure the Python package beside redis-py (Linux)
+bench-python: linux agent-packages brokers  ## Measure: Measure the Python package and bulk operations beside Redis (Linux)
 	@Scripts/need python3 python3-redis
 	$(if $(BUILT),,$(RELEASE) --product grapevine)
 	PYTHONPATH=Tests/EndToEnd:Python /usr/bin/python3 -B Laboratory/Benchmarks/python/beside_redis.py $(RELEASE_BIN)/grapevine .build/brokers

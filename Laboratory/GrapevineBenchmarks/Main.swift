@@ -73,7 +73,7 @@ struct Main {
       ("core.tuples.core", TupleCoreBenchmark.report), ("core.tuples.compare", TupleCompareBenchmark.report),
       ("core.tuples.rate", TupleRateBenchmark.report), ("core.tuples.newcomer", TupleRateBenchmark.newcomers),
       ("core.tuples.mesh", TupleMeshBenchmark.report), ("core.tuples.memory", TupleMemoryBenchmark.report),
-      ("core.tuples.store", TupleStoreBenchmark.report),
+      ("core.tuples.store", TupleStoreBenchmark.report), ("core.tuples.mirror", TupleMirrorBenchmark.report),
       ("sealed.cost", SealedCostBenchmark.report), ("sealed.rate", SealedRateBenchmark.report),
       ("sealed.rotation", SealedRotationBenchmark.report), ("sealed.hostile", HostileBenchmark.report),
       ("large", LargeBenchmark.report), ("streams.rate", StreamBenchmark.rate),

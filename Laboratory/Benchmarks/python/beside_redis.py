@@ -3,7 +3,7 @@
 Usage: beside_redis.py GRAPEVINE BROKERS
 
 One process sends messages of 100 bytes, and another receives them. The first also loads, reads and removes
-keys in bulk. Exit code 2 means a missed target.
+keys in bulk, with the batch calls and with pipelines on raw sockets. Exit code 2 means a missed target.
 """
 
 import functools
@@ -26,19 +26,35 @@ ROUNDS: int = 5
 PAYLOAD: bytes = b"x" * 100
 # Messages of a pipelined call.
 BATCH: int = 100
-KEYS: list[str] = [f"bulk/{number}" for number in range(10_000)]
+# All keys have the same length.
+KEYS: list[str] = [f"bulk/{number:04}" for number in range(10_000)]
+# Requests that a raw socket sends before it reads their responses.
+PIPELINE: int = 1_000
 
 
 class Client(Protocol):
+    # The raw requests that write, read and remove a key.
+    requests: tuple[bytes, bytes, bytes]
+
     def send(self, topic: str, messages: list[bytes]) -> None: ...
     def listen(self, topic: str) -> Iterator[bytes]: ...
     def reader(self) -> Callable[[], object]: ...
     def load(self) -> object: ...
-    def read_all(self) -> object: ...
-    def remove_all(self) -> object: ...
+    def read_all(self) -> int: ...
+    def remove_all(self) -> int: ...
+    def dial(self) -> socket.socket: ...
+
+
+def resp(*words: bytes | None) -> bytes:
+    """Encodes a Redis command, with a placeholder for a key in place of None."""
+    return b"*%d\r\n" % len(words) + b"".join(
+        b"$%d\r\n%b\r\n" % (len(word or KEYS[0]), word or b"%b") for word in words)
 
 
 class Package:
+    requests: tuple[bytes, bytes, bytes] = (
+        b"tuple-put %%b %d\n%b" % (len(PAYLOAD), PAYLOAD), b"tuple-get %b\n", b"tuple-remove %b\n")
+
     def __init__(self, path: str) -> None:
         self._node: grapevine.Node = grapevine.connect(path)
 
@@ -58,15 +74,26 @@ class Package:
     def load(self) -> object:
         return self._node.put_many(dict.fromkeys(KEYS, PAYLOAD))
 
-    def read_all(self) -> object:
-        return self._node.entries("bulk/")
+    def read_all(self) -> int:
+        return len(self._node.entries("bulk/"))
 
-    def remove_all(self) -> object:
+    def remove_all(self) -> int:
         return self._node.remove_many(KEYS)
+
+    def dial(self) -> socket.socket:
+        link: socket.socket = socket.socket(socket.AF_UNIX)
+        link.settimeout(30)
+        link.connect(self._node.path)
+        exchange(link, b"keep-open\n", 1)
+        return link
 
 
 class RedisPy:
+    requests: tuple[bytes, bytes, bytes] = (
+        resp(b"SET", None, PAYLOAD), resp(b"GET", None), resp(b"DEL", None))
+
     def __init__(self, port: int) -> None:
+        self._port: int = port
         self._redis: Any = importlib.import_module("redis").Redis("127.0.0.1", port)
 
     def send(self, topic: str, messages: list[bytes]) -> None:
@@ -91,11 +118,26 @@ class RedisPy:
     def load(self) -> object:
         return self._redis.mset(dict.fromkeys(KEYS, PAYLOAD))
 
-    def read_all(self) -> object:
-        return self._redis.mget(KEYS)
+    def read_all(self) -> int:
+        return len(KEYS) - int(self._redis.mget(KEYS).count(None))
 
-    def remove_all(self) -> object:
-        return self._redis.delete(*KEYS)
+    def remove_all(self) -> int:
+        return int(self._redis.delete(*KEYS))
+
+    def dial(self) -> socket.socket:
+        link: socket.socket = socket.create_connection(("127.0.0.1", self._port), timeout=30)
+        link.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        return link
+
+
+def exchange(link: socket.socket, requests: bytes, lines: int) -> None:
+    """Sends requests, and reads so many lines of responses."""
+    link.sendall(requests)
+    while lines > 0:
+        chunk: bytes = link.recv(1 << 16)
+        if not chunk or b'"error"' in chunk or b"-ERR" in chunk:
+            sys.exit(f"a pipelined request has failed: {chunk[:200]!r}")
+        lines -= chunk.count(b"\n")
 
 
 def echo(connect: Callable[[], Client], is_listening: Any) -> None:
@@ -127,14 +169,28 @@ def measure(client: Client, replies: Iterator[bytes], read: Callable[[], object]
             step()
         return (time.perf_counter() - start) / count * 1e6
 
+    def batched(call: Callable[[], int]) -> float:
+        return microseconds(lambda: call() == len(KEYS) or sys.exit("keys are missing"), 1) / len(KEYS)
+
+    def pipelined(request: bytes, lines: int) -> float:
+        pipelines: list[bytes] = [
+            b"".join(request % key.encode() for key in KEYS[first:first + PIPELINE])
+            for first in range(0, len(KEYS), PIPELINE)]
+        with client.dial() as link:
+            return microseconds(
+                lambda: exchange(link, pipelines.pop(), lines * PIPELINE), len(pipelines)) / PIPELINE
+
     return {
         "messages a second, singly": rate(5_000, 1),
         f"messages a second, {BATCH} a call": rate(300, BATCH),
         "round trip, µs": statistics.median(microseconds(lambda: rate(0, 0), 1) for _ in range(500)),
         "read of a flag, µs": microseconds(read, 5_000),
         "bulk load, µs a key": microseconds(client.load, 1) / len(KEYS),
-        "bulk read, µs a key": microseconds(client.read_all, 1) / len(KEYS),
-        "bulk removal, µs a key": microseconds(client.remove_all, 1) / len(KEYS),
+        "bulk read, µs a key": batched(client.read_all),
+        "bulk removal, µs a key": batched(client.remove_all),
+        "pipelined load, µs a key": pipelined(client.requests[0], lines=1),
+        "pipelined read, µs a key": pipelined(client.requests[1], lines=2),
+        "pipelined removal, µs a key": pipelined(client.requests[2], lines=1),
     }
 
 

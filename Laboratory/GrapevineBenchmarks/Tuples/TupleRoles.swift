@@ -21,6 +21,7 @@ enum TupleRoles {
     case ("role-tuples-mesh", 2):
       try await TupleMeshBenchmark.play(writers: max(1, Int(words[0]) ?? 1), isShaped: words[1] == "shaped")
     case ("role-tuples-store", 0): try await TupleStoreBenchmark.play()
+    case ("role-tuples-mirror", 0): try await TupleMirrorBenchmark.play()
     default: return false
     }
     return true
