@@ -9,10 +9,7 @@ import Synchronization
 final class ExecCommand: Sendable {
   private struct State {
     var isRunning: Bool = false
-    /// The process group of the running command; nil until it has started.
-    var group: pid_t?
     var isStopped: Bool = false
-    var isKilled: Bool = false
   }
 
   /// How long the listener waits for a running command when it stops. The agent waits as long for its handlers.
@@ -20,6 +17,7 @@ final class ExecCommand: Sendable {
 
   private let command: String
   private let state: Mutex<State> = Mutex(State())
+  private let killer = CommandKiller()
 
   init(_ command: String) { self.command = command }
 
@@ -34,21 +32,18 @@ final class ExecCommand: Sendable {
     guard mayStart else { return false }
     var isRead: Bool = true
     let end: ShellRun.End = ShellRun(command: command, environment: message.variables).run(
-      message.payload, take: { isRead = isRead && Standard.write($0, to: 1) },
-      didStart: { group in
-        state.withLock { if $0.isKilled { _ = kill(-group, SIGKILL) } else { $0.group = group } }
-      })
-    let last: State = state.withLock { state in
-      (state.isRunning, state.group) = (false, nil)
-      return state
+      message.payload, killer: killer, take: { isRead = isRead && Standard.write($0, to: 1) })
+    let isStopped: Bool = state.withLock { state in
+      state.isRunning = false
+      return state.isStopped
     }
     if let fault = end.fault {
       ListenOutput.warn(
-        last.isKilled
+        killer.isKilled
           ? "the command of --exec was killed, because it was still running at shutdown"
           : "the command of --exec failed: \(fault)")
     }
-    return isRead && !last.isStopped
+    return isRead && !isStopped
   }
 
   /// Starts no further command. Returns whether one is running.
@@ -60,10 +55,5 @@ final class ExecCommand: Sendable {
   }
 
   /// Kills the running command and its child processes.
-  func killRunning() {
-    state.withLock { state in
-      state.isKilled = true
-      if let group = state.group { kill(-group, SIGKILL) }
-    }
-  }
+  func killRunning() { killer.killAll() }
 }

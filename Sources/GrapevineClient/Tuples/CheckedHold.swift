@@ -15,8 +15,6 @@ final class CheckedHold: Sendable {
     /// Nil until a check has failed, or enough checks have succeeded.
     var isHealthy: Bool?
     var isStopped: Bool = false
-    /// The process group of the running check.
-    var process: pid_t?
   }
 
   /// The bytes of a check's output that are logged. Chosen here: a screen.
@@ -24,6 +22,7 @@ final class CheckedHold: Sendable {
 
   private let check: HealthCheck
   private let state = Mutex(State())
+  private let killer = CommandKiller()
   /// A pipe that wakes the holder.
   private let alarm: [Int32]
 
@@ -76,10 +75,8 @@ final class CheckedHold: Sendable {
   }
 
   private func stop() {
-    state.withLock { state in
-      state.isStopped = true
-      if let process = state.process { kill(-process, SIGKILL) }
-    }
+    state.withLock { $0.isStopped = true }
+    killer.killAll()
     _ = Standard.write([0], to: alarm[1])
   }
 
@@ -126,16 +123,12 @@ final class CheckedHold: Sendable {
   private func runCheck(_ output: inout [UInt8], didSurvive: (KilledCommand) -> Void) -> String? {
     var isHung: Bool = false
     let fault: String? = ShellRun(command: check.command, patience: check.timeout, joinsErrors: true).run(
-      [], take: { output += $0.prefix(Self.outputLimit - output.count) },
-      didStart: { process in
-        state.withLock { if $0.isStopped { kill(-process, SIGKILL) } else { $0.process = process } }
-      },
+      [], killer: killer, take: { output += $0.prefix(Self.outputLimit - output.count) },
       didSurvive: {
         isHung = true
         didSurvive($0)
       }
     ).fault
-    state.withLock { $0.process = nil }
     if isHung, let fault { TupleHolder.log("no check starts until the last one exits, because \(fault)") }
     return fault
   }

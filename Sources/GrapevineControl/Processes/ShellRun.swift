@@ -60,25 +60,32 @@ package struct ShellRun {
   ///
   /// - Parameters:
   ///   - input: Its standard input.
+  ///   - killer: Lets another thread kill it.
   ///   - take: Receives its output, chunk by chunk.
   ///   - didStart: Receives its process.
   ///   - didSurvive: Receives the command if it has failed and cannot be killed. Wait for its exit before you
   ///     run it again, so that hung processes do not pile up.
   package func run(
-    _ input: [UInt8], take: ([UInt8]) -> Void, didStart: (pid_t) -> Void = { _ in },
-    didSurvive: (KilledCommand) -> Void = { _ in }
+    _ input: [UInt8], killer: CommandKiller = CommandKiller(), take: ([UInt8]) -> Void,
+    didStart: (pid_t) -> Void = { _ in }, didSurvive: (KilledCommand) -> Void = { _ in }
   ) -> End {
     let start = MonotonicClock.now()
-    let child: ChildProcess
+    var started: ChildProcess?
     do throws(SystemFailure) {
-      child = try ChildProcess.start(
-        path: "/bin/sh", arguments: ["-c", Self.limit + command], leadsGroup: true, environment: environment,
-        joinsErrors: joinsErrors)
+      try killer.admit { () throws(SystemFailure) -> pid_t in
+        let child: ChildProcess = try ChildProcess.start(
+          path: "/bin/sh", arguments: ["-c", Self.limit + command], leadsGroup: true,
+          environment: environment, joinsErrors: joinsErrors)
+        started = child
+        return child.pid
+      }
     } catch {
       let cause: String =
         error.error == ENOENT ? "there is no /bin/sh; use an image that has a shell" : "\(error)"
       return End(fault: "it cannot be started: \(cause)")
     }
+    guard let child = started else { return End(fault: "the program is stopping") }
+    defer { killer.didEnd() }
     didStart(child.pid)
     let fault: String? =
       follow(child, input[...], until: patience.map { start + $0 } ?? .never, take)

@@ -78,6 +78,13 @@ def test_the_tuple_returns_only_after_enough_successes_in_a_row(bed: PythonBed) 
     assert program.wait(PATIENCE) == 0
 
 
+def test_a_holder_that_stops_while_a_check_starts_kills_that_check(bed: PythonBed) -> None:
+    agent = bed.agent()
+    for _ in range(60):
+        assert hold(bed, agent, 'kill -TERM $PPID; HANGS="$PWD" exec sleep 600').wait(PATIENCE) == 0
+    until(lambda: not hanging(bed))
+
+
 def test_a_holder_that_never_held_its_tuple_does_not_claim_so(bed: PythonBed) -> None:
     program = hold(bed, bed.agent(), "false")
     until(lambda: log(bed))
