@@ -61,6 +61,25 @@ struct HistoryTests {
     #expect(newcomer.deliveries.count == (4 << 20) / 50_100 && newcomer.gaps.isEmpty)
   }
 
+  @Test(arguments: [Use.skip, .redis])
+  func `a newcomer gets the newest messages although the supplier of its copy lags`(use: Use) throws {
+    let members = try world.cluster(2, configuration: use.configuration)
+    try world.send(75, of: [50_000], from: members[1], every: 20)
+    world.run(1_000)
+    // The first member misses five messages, and the newcomer hears from nobody else until its copy has begun.
+    world.isLost = { $0.source == World.endpoint(2) }
+    try world.send(5, of: [5_000], from: members[1])
+    world.run(300)
+    let newcomer = try admit(use.configuration)
+    try #require(world.run(1_000) { newcomer.node.history.hasRequestedCopy })
+    world.isLost = { [world] in
+      $0.destination == World.endpoint(9) && $0.source == World.endpoint(1) && $0.bytes.count > 500
+        && world.members[2].node.links.up.count < 2
+    }
+    world.run(20_000)
+    #expect(newcomer.node.keptUse.messages == 80 && newcomer.gaps.isEmpty)
+  }
+
   /// Lets a member open the first link of a newcomer, as when the newcomer has replaced that member's contact.
   private func dial(newcomer configuration: Configuration, from member: Member) throws -> Member {
     let newcomer = try world.add(9, configuration: configuration)

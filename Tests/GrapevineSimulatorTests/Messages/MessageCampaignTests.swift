@@ -49,6 +49,10 @@ struct MessageCampaignTests {
     #expect(try MessageCampaign(seed: 155_100_209).run().failures == [])
   }
 
+  @Test func `a newcomer fetches the history that the supplier of its copy still lacked`() throws {
+    #expect(try MessageCampaign(seed: 156_500_014).run().failures == [])
+  }
+
   @Test("a member that was paused fetches a large message, though it has measured a long round trip")
   func pausedFetcher() throws {
     var campaign = MessageCampaign(seed: 52_074)

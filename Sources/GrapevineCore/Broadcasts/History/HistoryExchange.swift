@@ -49,6 +49,9 @@ struct HistoryExchange {
     now < allowance.until && allowance.copies > 0 && allowance.bytes > HistoryCut.bytes / 4
   }
 
+  /// Whether a copy was requested. It ends at the numbers that its supplier had then.
+  var hasRequestedCopy: Bool { download != nil || allowance.copies < Self.copyLimit }
+
   /// Whether a copy is under way, or about to begin.
   var isFetching: Bool { chooseAt != .never || download != nil }
 

@@ -19,10 +19,11 @@ extension Node {
     var cut: UInt64 = broadcasts.store.budget == nil ? entry.history.ofLog : entry.history.ofBudget
     // Members receive messages in different orders. Following all their cuts would leave only what their histories have in common.
     for first in broadcasts.past.firstLinks - SlotSet(slot)
-    where broadcasts.streams[place, on: first].floor > 0 {
+    where !isCopied && broadcasts.streams[place, on: first].floor > 0 {
       cut = min(cut, broadcasts.streams[place, on: first].low &- 1)
     }
-    let last: UInt64 = isCopied ? entry.floor : min(cut, entry.floor)
+    // This neighbour may be ahead of the copy's supplier. The messages between the two are requested, not skipped.
+    let last: UInt64 = isCopied && !history.hasRequestedCopy ? entry.floor : min(cut, entry.floor)
     // All that a newcomer hears of before it has joined will be history.
     if broadcasts.past.isNewcomer { broadcasts.streams.raiseStart(of: place, to: last) }
     // An earlier run may have delivered any of the skipped messages, and this run those behind a hole.
