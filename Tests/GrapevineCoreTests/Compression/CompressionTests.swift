@@ -61,6 +61,18 @@ struct CompressionTests {
     #expect(second.changes.allSatisfy { $0.value == World.runs(200) })
   }
 
+  @Test(arguments: [200, 20_000])
+  func `a write is compressed only if its value is longer than a datagram`(length: Int) throws {
+    let world = World()
+    let members = try world.cluster(2, configuration: World.tuples.compressing())
+    world.run(1_000)
+    try world.publish("key", World.runs(length), by: members[0])
+    #expect(world.run(100) { members[1].node.tupleCount == 1 })
+    let counters = members[0].counters
+    #expect((counters.bytesAfterCompression > 0) == (length > 1_200))
+    #expect(counters.bytesAfterCompression * 2 <= counters.bytesBeforeCompression)
+  }
+
   @Test func `only members that both have it compress for each other`() throws {
     let world = World()
     for number in 1...6 {

@@ -40,27 +40,9 @@ extension Node {
     let messagesStart: Int = writer.count
     let hasMessages = agenda.has(.systemMessages) && writeLaneMessages(slot, to: &writer, now: now)
     // Only long values are compressed. The lengths of short messages would reveal too much of their content.
-    func hasLongValue(_ messages: UnsafeRawBufferPointer, sender: UInt64) throws(DecodeError) -> Bool {
-      var cursor = Cursor(RawSpan(_unsafeBytes: messages))
-      var prefix = GossipPrefix()
-      while cursor.remaining > 0 {
-        let kind: UInt8 = try cursor.read(UInt8.self)
-        if kind == MessageKind.oneHop { _ = try OneHopMark(from: &cursor) }
-        let isAge: Bool = try prefix.read(kind, from: &cursor)
-        guard !isAge, kind & MessageKind.gossip != 0 else { continue }
-        for _ in 0..<(try GossipHeader(kind: kind, sender: sender, from: &cursor).count) {
-          let payload: UnsafeRawBufferPointer = try cursor.readBytes(try cursor.readVariable())
-          guard payload.count > SystemMessage.header, payload[1] == SystemMessage.tuple else { continue }
-          var tuple = Cursor(
-            RawSpan(_unsafeBytes: UnsafeRawBufferPointer(rebasing: payload[SystemMessage.header...])))
-          if try TupleRecord.read(from: &tuple, origin: sender).apart != nil { return true }
-        }
-      }
-      return false
-    }
     let isBulky: Bool =
       compression.links.contains(slot)
-      && (try? hasLongValue(writer.written(from: messagesStart), sender: identity.value)) == true
+      && (try? hasLongValue(in: writer.written(from: messagesStart))) == true
     if lane.broadcasts.digests.isHalfDue(slot, now: now) {
       lane.broadcasts.writeDigest(slot, to: &writer, links, now: now)
     }

@@ -47,6 +47,26 @@ extension Node {
     }
   }
 
+  /// Whether the broadcasts that this node has written into a frame carry a piece of a long value.
+  func hasLongValue(in messages: UnsafeRawBufferPointer) throws(DecodeError) -> Bool {
+    var cursor = Cursor(RawSpan(_unsafeBytes: messages))
+    var prefix = GossipPrefix()
+    while cursor.remaining > 0 {
+      let kind: UInt8 = try cursor.read(UInt8.self)
+      if kind == MessageKind.oneHop { _ = try OneHopMark(from: &cursor) }
+      let isAge: Bool = try prefix.read(kind, from: &cursor)
+      guard !isAge, kind & MessageKind.gossip != 0 else { continue }
+      for _ in 0..<(try GossipHeader(kind: kind, sender: identity.value, from: &cursor).count) {
+        let payload: UnsafeRawBufferPointer = try cursor.readBytes(try cursor.readVariable())
+        guard payload.count > SystemMessage.header, payload[1] == SystemMessage.tuple else { continue }
+        var tuple = Cursor(
+          RawSpan(_unsafeBytes: UnsafeRawBufferPointer(rebasing: payload[SystemMessage.header...])))
+        if try TupleRecord.read(from: &tuple, origin: identity.value).apart != nil { return true }
+      }
+    }
+    return false
+  }
+
   /// When `flushTuples` must be called at the latest, unless a neighbour's confirmation makes room before.
   var tupleFlushDeadline: Instant { tuples.outbox.isEmpty ? .never : lane.turn.pausedUntil }
 }
