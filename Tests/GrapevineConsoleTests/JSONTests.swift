@@ -34,6 +34,28 @@ struct JSONTests {
     #expect(try JSONReader.read(writer.bytes[...]) == .object([key: .integer(1)]))
   }
 
+  @Test(arguments: [0, 9, 10, -1, Int64.min, Int64.max])
+  func `integers are written with all their digits`(number: Int64) {
+    var writer = JSONWriter()
+    writer.object {
+      $0.field("a", number)
+      $0.field("b", UInt64.max)
+    }
+    #expect(String(decoding: writer.bytes, as: UTF8.self) == "{\"a\":\(number),\"b\":\(UInt64.max)}\n")
+  }
+
+  @Test func `bytes are written as text only if they are UTF-8`() throws {
+    for byte in UInt8.min...UInt8.max {
+      let bytes = [UInt8](repeating: 0x61, count: 40) + [byte] + [UInt8](repeating: 0x61, count: 40)
+      var writer = JSONWriter()
+      var isText = false
+      writer.object { isText = $0.field("text", ifText: bytes) }
+      #expect(isText == (byte < 0x80))
+      let fields = byte < 0x80 ? ["text": JSONValue.string(String(decoding: bytes, as: UTF8.self))] : [:]
+      #expect(try JSONReader.read(writer.bytes[...]) == .object(fields))
+    }
+  }
+
   @Test("values of every kind are read")
   func values() throws {
     let text =

@@ -15,9 +15,22 @@ struct ControlRequestLine {
 
   init(_ line: ArraySlice<UInt8>, _ requests: [[UInt8]: ControlRequest]) {
     length = line.count
-    text = Array(line.dropLast(line.dropLast().last == UInt8(ascii: "\r") ? 2 : 1))
+    text = Array(Self.withoutEnd(line))
     words = ControlLine.words(of: text)
     named = requests[words?.first ?? text.split(separator: UInt8(ascii: " ")).first.map { Array($0) } ?? []]
+  }
+
+  private static func withoutEnd(_ line: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
+    line.dropLast(line.dropLast().last == UInt8(ascii: "\r") ? 2 : 1)
+  }
+
+  /// Returns the words after the name, if the line is valid and has that name.
+  static func arguments(of line: ArraySlice<UInt8>, named name: [UInt8]) -> [[UInt8]]? {
+    guard line.count - 1 <= ControlLine.lineLimit, var words = ControlLine.words(of: withoutEnd(line)),
+      words.first == name
+    else { return nil }
+    words.removeFirst()
+    return words
   }
 
   /// The words after the request's name.

@@ -423,14 +423,17 @@ extension ControlServer {
     _ name: String, of id: Int, limit: Int, read: @Sendable ([[UInt8]]) -> (Request, length: Int)?
   ) -> [(Request, [UInt8])] {
     guard let client = clients[id], client.isKeptOpen else { return [] }
-    var taken: [(Request, [UInt8])] = []
-    while taken.count < limit, let line = client.input.line.map({ Line($0, requestsByName) }),
-      (try? line.request(among: requests, isRestricted: client.isRestricted, isKeptOpen: true))?.name == name,
-      let (request, length) = read(line.arguments), client.input.count >= line.length + length
+    // The client may send requests of this name, since the present one was accepted.
+    let nameBytes: [UInt8] = Array(name.utf8)
+    var (input, taken): (ControlInput, [(Request, [UInt8])]) = (client.input, [])
+    while taken.count < limit, let line = input.line,
+      let (request, length) = Line.arguments(of: line, named: nameBytes).flatMap(read),
+      input.count >= line.count + length
     {
-      client.input.skip(line.length)
-      taken.append((request, client.input.take(length)))
+      input.skip(line.count)
+      taken.append((request, input.take(length)))
     }
+    client.input = input
     client.isBatch = !taken.isEmpty
     return taken
   }

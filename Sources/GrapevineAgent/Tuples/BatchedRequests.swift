@@ -141,11 +141,15 @@ extension ControlRequest {
     _ results: [Result<HeldTuples.Outcome, any Error>], to answer: ControlAnswer, _ node: GossipNode,
     fields: (inout JSONWriter, HeldTuples.Outcome) -> Void
   ) async throws {
-    for result in results {
-      try await reporting(answer) {
-        let outcome: HeldTuples.Outcome = try result.get()
-        try await end(answer) { fields(&$0, outcome) }
+    var rest: ArraySlice<Result<HeldTuples.Outcome, any Error>> = results[...]
+    while !rest.isEmpty {
+      try await answer.post { writer in
+        while case .success(let outcome)? = rest.first {
+          end(&writer) { fields(&$0, outcome) }
+          rest.removeFirst()
+        }
       }
+      if let failure = rest.popFirst() { try await reporting(answer) { _ = try failure.get() } }
     }
   }
 }

@@ -81,7 +81,7 @@ extension ControlRequest {
 
 extension JSONWriter {
   mutating func fields(of outcome: HeldTuples.Outcome) {
-    if let version = outcome.version { field("version", version.description) }
+    if let version = outcome.version { field("version", version) }
     if outcome.wasHeld { field("held", true) }
   }
 }

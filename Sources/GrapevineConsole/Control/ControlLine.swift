@@ -14,29 +14,38 @@ package enum ControlLine {
 
   /// Splits a line into words; returns nil if it is malformed. Spaces separate words, `%XX` stands for a
   /// byte, and `%` alone for an empty word.
-  package static func words(of line: [UInt8]) -> [[UInt8]]? {
-    var words: [[UInt8]] = []
-    for part in line.split(separator: UInt8(ascii: " ")) {
-      if part.allSatisfy({ $0 > 0x20 && $0 != 0x7f && $0 != UInt8(ascii: "%") }) {
-        words.append(Array(part))
+  package static func words(of line: [UInt8]) -> [[UInt8]]? { words(of: line[...]) }
+
+  package static func words(of line: ArraySlice<UInt8>) -> [[UInt8]]? {
+    line.withUnsafeBufferPointer { line in
+      var (words, start): ([[UInt8]], Int) = ([], 0)
+      words.reserveCapacity(4)
+      for end in 0...line.count where end == line.count || line[end] == UInt8(ascii: " ") {
+        defer { start = end + 1 }
+        guard start < end else { continue }
+        guard let word = unescaped(UnsafeBufferPointer(rebasing: line[start..<end])) else { return nil }
+        words.append(word)
+      }
+      return words
+    }
+  }
+
+  private static func unescaped(_ word: UnsafeBufferPointer<UInt8>) -> [UInt8]? {
+    if word.allSatisfy({ $0 > 0x20 && $0 != 0x7f && $0 != UInt8(ascii: "%") }) { return Array(word) }
+    if word.elementsEqual([UInt8(ascii: "%")]) { return [] }
+    var (bytes, rest): ([UInt8], Slice<UnsafeBufferPointer<UInt8>>) = ([], word[...])
+    while let byte = rest.popFirst() {
+      guard byte == UInt8(ascii: "%") else {
+        guard byte >= 0x20, byte != 0x7f else { return nil }
+        bytes.append(byte)
         continue
       }
-      var bytes: [UInt8] = []
-      var rest = part.elementsEqual([UInt8(ascii: "%")]) ? [] : part[...]
-      while let byte = rest.popFirst() {
-        guard byte == UInt8(ascii: "%") else {
-          guard byte >= 0x20, byte != 0x7f else { return nil }
-          bytes.append(byte)
-          continue
-        }
-        let digits = rest.prefix(2).compactMap { Hexadecimal.value(of: $0) }
-        guard digits.count == 2 else { return nil }
-        bytes.append(digits[0] << 4 | digits[1])
-        rest = rest.dropFirst(2)
-      }
-      words.append(bytes)
+      let digits: [UInt8] = rest.prefix(2).compactMap { Hexadecimal.value(of: $0) }
+      guard digits.count == 2 else { return nil }
+      bytes.append(digits[0] << 4 | digits[1])
+      rest = rest.dropFirst(2)
     }
-    return words
+    return bytes
   }
 
   /// Returns the line of a request: its name and its arguments.

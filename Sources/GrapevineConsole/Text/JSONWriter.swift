@@ -76,6 +76,27 @@ package struct JSONWriter {
     quote(value)
   }
 
+  /// Writes bytes as a text if they are UTF-8, and returns whether they are.
+  package mutating func field(_ name: JSONKey, ifText text: [UInt8]) -> Bool {
+    guard text.withUnsafeBytes(Self.isPlain) else {
+      return String(validating: text, as: UTF8.self).map { field(name, $0) } != nil
+    }
+    text.withUnsafeBytes { field(name, plain: $0) }
+    return true
+  }
+
+  package mutating func field(_ name: JSONKey, _ version: TupleVersion) {
+    version.withText { field(name, plain: $0) }
+  }
+
+  /// Writes a text that needs no escapes.
+  private mutating func field(_ name: JSONKey, plain text: UnsafeRawBufferPointer) {
+    key(name)
+    bytes.append(UInt8(ascii: "\""))
+    bytes.append(contentsOf: text)
+    bytes.append(UInt8(ascii: "\""))
+  }
+
   /// Writes a field that is an object of texts, sorted by name. Names and texts may hold any characters.
   package mutating func field(_ name: JSONKey, _ texts: [String: String]) {
     field(name) { object in
@@ -100,16 +121,17 @@ package struct JSONWriter {
     bytes += json.utf8
   }
 
+  /// Writes an integer of up to 64 bits.
   @inlinable
   package mutating func field(_ name: JSONKey, _ value: some BinaryInteger) {
-    // A generic integer is described through unspecialized code, which is slow.
-    field(name, digits: Int64(exactly: value)?.description ?? String(value))
+    field(name, magnitude: UInt64(value.magnitude), isNegative: value < 0)
   }
 
   @usableFromInline
-  mutating func field(_ name: JSONKey, digits: String) {
+  mutating func field(_ name: JSONKey, magnitude: UInt64, isNegative: Bool) {
     key(name)
-    append(plain: digits)
+    if isNegative { bytes.append(UInt8(ascii: "-")) }
+    NumberText.withDigits(of: magnitude) { bytes.append(contentsOf: $0) }
   }
 
   /// Writes a number, rounded to six decimals; null when it is missing or not finite.
@@ -131,7 +153,7 @@ package struct JSONWriter {
 
   package mutating func field(_ name: JSONKey, _ value: Bool) {
     key(name)
-    append(plain: value ? "true" : "false")
+    append(literal: value ? "true" : "false")
   }
 
   /// Writes bytes as text. Bytes that are not UTF-8 are also written in hexadecimal, as the field `bytes`.
@@ -186,7 +208,7 @@ package struct JSONWriter {
 
   /// Appends bytes as the inside of a string, and returns whether they are UTF-8.
   private mutating func append(text: UnsafeRawBufferPointer) -> Bool {
-    if text.allSatisfy(Self.isPlain) {
+    if Self.isPlain(text) {
       bytes.append(contentsOf: text)
       return true
     }
@@ -197,8 +219,16 @@ package struct JSONWriter {
     }
   }
 
-  private static func isPlain(_ byte: UInt8) -> Bool {
-    byte >= 0x20 && byte < 0x7f && byte != UInt8(ascii: "\"") && byte != UInt8(ascii: "\\")
+  /// Whether a text needs no escapes. The loop has no early exit, so that the compiler can vectorize it.
+  private static func isPlain(_ text: UnsafeRawBufferPointer) -> Bool {
+    var special: UInt8 = 0
+    for index in 0..<text.count {
+      let byte: UInt8 = text[index]
+      special |= byte &- 0x20 >= 0x5f ? 1 : 0
+      special |= byte == UInt8(ascii: "\"") ? 1 : 0
+      special |= byte == UInt8(ascii: "\\") ? 1 : 0
+    }
+    return special == 0
   }
 
   /// Returns the next piece of a payload. None ends inside a character, which has at most three bytes of the form 10xxxxxx after
@@ -232,17 +262,16 @@ package struct JSONWriter {
     switch name {
     case .literal(let literal):
       bytes.append(UInt8(ascii: "\""))
-      literal.withUTF8Buffer { bytes.append(contentsOf: $0) }
+      append(literal: literal)
       bytes.append(UInt8(ascii: "\""))
     case .escaping(let text): quote(text)
     }
     bytes.append(UInt8(ascii: ":"))
   }
 
-  /// Appends a text that needs no escapes. A buffer is copied faster than a string's view.
-  private mutating func append(plain text: String) {
-    var text: String = text
-    text.withUTF8 { bytes.append(contentsOf: $0) }
+  private mutating func append(literal: StaticString) {
+    bytes.append(
+      contentsOf: UnsafeRawBufferPointer(start: literal.utf8Start, count: literal.utf8CodeUnitCount))
   }
 
   private mutating func quote(_ text: String) {
@@ -254,7 +283,7 @@ package struct JSONWriter {
 
   /// Writes UTF-8 with everything escaped that JSON or a terminal would misread.
   private mutating func escape(_ text: UnsafeRawBufferPointer) {
-    guard !text.allSatisfy(Self.isPlain) else { return bytes.append(contentsOf: text) }
+    guard !Self.isPlain(text) else { return bytes.append(contentsOf: text) }
     var last: UInt8 = 0
     for byte in text {
       switch byte {

@@ -15,25 +15,17 @@ package enum TupleReport {
   /// - Parameter hasValue: Whether there is a value and it is wanted.
   package static func fields(of tuple: Tuple, hasValue: Bool = true, _ object: inout JSONWriter) {
     field(ofKey: tuple.key, &object)
-    if hasValue {
-      if let text = tuple.text {
-        object.field("value", text)
-      } else {
-        object.field("valueBase64", Base64.encode(tuple.value))
-      }
+    if hasValue, !object.field("value", ifText: tuple.value) {
+      object.field("valueBase64", Base64.encode(tuple.value))
     }
     object.field("bytes", tuple.value.count)
-    object.field("version", tuple.version.description)
+    object.field("version", tuple.version)
     if let time = tuple.expiresAt { object.field("expiresAt", time) }
     if tuple.isEphemeral { object.field("ephemeral", true) }
   }
 
   private static func field(ofKey key: [UInt8], _ object: inout JSONWriter) {
-    if let text = String(validating: key, as: UTF8.self) {
-      object.field("key", text)
-    } else {
-      object.field("keyHex", Hexadecimal.text(key))
-    }
+    if !object.field("key", ifText: key) { object.field("keyHex", Hexadecimal.text(key)) }
   }
 
   /// A record that did not match its checksum, as fields. Its key is written as read from the disk.
@@ -76,7 +68,7 @@ package enum TupleReport {
     output.object { object in
       object.field("error", text(of: error))
       object.field("reason", reason(of: error))
-      if case .conditionFailed(let present?) = error { object.field("present", present.description) }
+      if case .conditionFailed(let present?) = error { object.field("present", present) }
     }
   }
 

@@ -47,7 +47,20 @@ public struct TupleVersion: Hashable, Comparable, Sendable, BitwiseCopyable, Cus
   }
 
   /// As `1764547200000.3@00c0ffee00c0ffee`, which `init(_:)` reads.
-  public var description: String { "\(clock)@\(writer)" }
+  public var description: String {
+    NumberText.build(write) { String(decoding: $0, as: UTF8.self) }
+  }
+
+  /// Passes the bytes of `description` to `body`, without allocating.
+  package func withText(_ body: (UnsafeRawBufferPointer) -> Void) { NumberText.build(write, body) }
+
+  private func write(to text: inout NumberText) {
+    text.prepend(hexadecimal: writer.value)
+    text.prepend(UInt8(ascii: "@"))
+    text.prepend(decimal: clock.bits & 0xffff)
+    text.prepend(UInt8(ascii: "."))
+    text.prepend(decimal: clock.milliseconds)
+  }
 
   /// Parses the text of `description`; returns nil for any other text.
   public init?(_ text: String) {
