@@ -221,7 +221,10 @@ class AsyncNode:
             for word in protocol.milliseconds("expires", expires) + protocol.milliseconds("renewed", renewed))
         keys: list[Data] = []
         requests: list[bytes] = []
-        for key, value in tuples.items() if isinstance(tuples, Mapping) else tuples:
+        for pair in tuples.items() if isinstance(tuples, Mapping) else tuples:
+            if isinstance(pair, (str, bytes)):
+                raise TypeError(f"{pair!r} is not a pair: pass a mapping, or pairs of keys and values")
+            key, value = pair
             data: bytes = protocol.to_bytes(value)
             keys.append(key)
             requests.append(b"tuple-put %b %d%b\n%b" % (protocol.key_word(key), len(data), options, data))

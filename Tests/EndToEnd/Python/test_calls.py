@@ -313,6 +313,8 @@ def test_bulk_calls_keep_the_order_end_holds_and_report_refusals(pair):
     assert one.get("b") == b"2"
     with pytest.raises(TypeError):
         one.remove_many("ab")
+    with pytest.raises(TypeError):
+        one.put_many(["ab", "cd"])
 
 
 def test_put_many_writes_the_other_tuples_when_a_held_key_is_refused(pair):
