@@ -77,5 +77,7 @@ class Keeper:
             return str(health[-1]["problem"])
         if health[-1].get("cutOff"):
             return "the agent reaches no other member"
+        if health[-1].get("lacksTuples"):
+            return "the agent lacks tuples, because it is catching up or they exceed its limits"
         self._link.has_warned = False
         return ""

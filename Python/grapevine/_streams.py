@@ -138,7 +138,7 @@ class Mirror(Mapping[str, bytes]):
 
     @property
     def is_stale(self) -> bool:
-        """Whether changes may be missing: the agent is away, does not answer, or reaches no other member."""
+        """Whether changes may be missing: the agent is away, silent, isolated, or lacks tuples."""
         return self._is_doubtful() or not self._watch.is_current
 
     def close(self) -> None:

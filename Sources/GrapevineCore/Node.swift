@@ -142,6 +142,7 @@ extension Node {
         lane.linkDown(slot, others: known, links, now: now)
         membership.linkDown(slot, isSilent: links.fellSilent.contains(slot), now: now, up: links.up)
         tuples.linkDown(slot, now: now, up: links.up)
+        if tuples.isEnabled, isCutOff { tuples.readiness.completeness = .behind }
         direct.receipts.linkDown(slot, now: now)
         transfers.linkDown(slot, now: now)
         coordinates.linkDown(slot)

@@ -83,6 +83,9 @@ extension GossipNode {
   /// Whether the node has no neighbour, although the other members have not all left in order.
   package var isCutOff: Bool { lifecycle == .connected && client.driver.node.isCutOff }
 
+  /// Whether other members may have tuples that this node lacks, because it was cut off or its map refused some.
+  package var lacksTuples: Bool { lifecycle == .connected && client.driver.node.lacksTuples }
+
   /// The members that the node is in touch with, itself included.
   package var reachedMembers: Int {
     client.driver.node.neighbourCount == 0

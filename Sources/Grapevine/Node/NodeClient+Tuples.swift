@@ -87,6 +87,7 @@ extension NodeClient {
   private func updateStaleness() {
     let isCurrent: Bool =
       !hasLeft && driver.node.isReady && driver.node.clockFailure == nil && !driver.node.isCutOff
+      && !driver.node.lacksTuples
     guard isCurrent != tuples.isCurrent else { return }
     // A mirror must contain all received changes before it stops being stale.
     if isCurrent { reportChanges() }

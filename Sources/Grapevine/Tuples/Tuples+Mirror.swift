@@ -30,9 +30,10 @@ extension Tuples {
 
     /// Whether the node knows that changes may be missing. A stale mirror retains its tuples.
     ///
-    /// It is true while the node is not ready, cannot reach any other member or has a wrong clock, and once the
-    /// node has left. The node needs a few seconds to detect a lost connection. Even if the mirror is not
-    /// stale, writes from other members may be in transit, or on the other side of a partition.
+    /// It is true while the node is not ready, cannot reach any other member, catches up after that, refuses
+    /// tuples that exceed its limits or has a wrong clock, and once the node has left. The node needs a few
+    /// seconds to detect a lost connection. Even if the mirror is not stale, writes from other members may be in
+    /// transit, or on the other side of a partition.
     public var isStale: Bool { !feed.isCurrent }
 
     /// Returns the tuple for a key without the mirror's prefix; nil if the key does not exist.

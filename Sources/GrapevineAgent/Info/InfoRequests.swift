@@ -75,6 +75,7 @@ struct AgentState: Sendable {
   private let lifecycle: Lifecycle
   private let isReady: Bool
   private let isCutOff: Bool
+  private let lacksTuples: Bool
   private let progress: TupleProgress?
   private let tuples: Int
   private let removals: TupleRemovals?
@@ -111,7 +112,7 @@ struct AgentState: Sendable {
     self.counts = counts
     localHealth = await node.members.localHealth
     lifecycle = await status.lifecycle(of: node)
-    (isReady, isCutOff) = (await node.isReady, await node.isCutOff)
+    (isReady, isCutOff, lacksTuples) = (await node.isReady, await node.isCutOff, await node.lacksTuples)
     progress = await node.tupleProgress
     tuples = await node.tuples.count
     removals = await node.tuples.removals
@@ -165,6 +166,7 @@ struct AgentState: Sendable {
     object.field("path", treeReason == nil ? "oneHop" : "tree")
     if let treeReason { object.field("treeReason", treeReason.rawValue) }
     object.field("cutOff", isCutOff)
+    if lacksTuples { object.field("lacksTuples", true) }
     object.field("slowMembers", slow.awaited.count + slow.leftBehind.count)
     if !slow.awaited.isEmpty { object.field("slow", list: slow.awaited) }
     if !slow.leftBehind.isEmpty { object.field("leftBehind", list: slow.leftBehind) }

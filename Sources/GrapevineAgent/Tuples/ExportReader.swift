@@ -97,8 +97,8 @@ final class ExportReader: RestoreSource, @unchecked Sendable {
 
   /// A date in 1973. A smaller number is a date in seconds or a TTL, and its tuple would be skipped as expired.
   private static let earliestExpiry: UInt64 = 100_000_000_000
-  /// The longest TTL of a tuple, 10 years, in milliseconds.
-  private static let longestLifetime: UInt64 = 315_576_000_000
+  /// The longest TTL of a tuple, in milliseconds.
+  private static let longestLifetime = UInt64(TupleLifetime.allowed.upperBound / .milliseconds(1))
 
   private func invalid(_ cause: String) -> ControlFailure {
     ControlFailure("line \(number) \(cause); nothing was written")

@@ -12,7 +12,7 @@ extension TupleMap {
     links[slot].isSenior = identity < peer
     links[slot].peer = peer
     // A node with an empty map has nothing to announce. The other end sends a request, if it has tuples.
-    if hasContent { askSummary(slot, at: now) }
+    if hasContent || readiness.completeness != .complete { askSummary(slot, at: now) }
     findReadiness(slot, now: now)
     guard syncAt == .never else { return }
     syncAt = now + jittered(rules.syncInterval.asNanoseconds)
@@ -223,6 +223,7 @@ extension TupleMap {
     guard apart.length <= rules.valueLimit else {
       counters.tuplesRefusedSize &+= 1
       notices.didRefuse(record.key, length: apart.length, limit: rules.valueLimit, now: now)
+      readiness.completeness = .behind
       return false
     }
     guard clock.accepts(record.clock, now) else {
@@ -323,6 +324,7 @@ extension TupleMap {
     guard theirs.count != UInt64(table.count) || theirs.fingerprint != table.fingerprint else {
       links[slot].repeats.reset()
       links[slot].agreed = table.fingerprint
+      readiness.completeness = .complete
       didCompare(with: slot, now: now)
       handover.didShare(through: clock.last, isInTouch: writers.isInTouch)
       // Two nodes that may both have been away for long cannot judge each other.

@@ -24,7 +24,7 @@ extension TupleMap {
       guard writers.isListed else { throw .membershipNeeded }
       record.traits = .ephemeral
     case .expires(let time), .renewed(let time):
-      guard Self.lifetimes.contains(time) else { throw .lifetimeOutOfRange }
+      guard TupleLifetime.allowed.contains(time) else { throw .lifetimeOutOfRange }
       record.traits = .timed
       let milliseconds = max(1, time.asNanoseconds / 1_000_000)
       if case .renewed = lifetime { (record.traits, record.lifetime) = ([.timed, .renewed], milliseconds) }
@@ -33,9 +33,6 @@ extension TupleMap {
     try checkRoom(for: record, at: place, &changes)
     return record
   }
-
-  /// The allowed lifetimes of tuples. Chosen here.
-  static var lifetimes: ClosedRange<Duration> { .milliseconds(1) ... .seconds(315_576_000) }
 
   /// Returns the record of a removal; nil when there is nothing to remove.
   mutating func composeRemoval(
@@ -233,4 +230,9 @@ extension TupleMap {
       renewals.postpone(to: now + Self.renewalRetry)
     }
   }
+}
+
+extension TupleLifetime {
+  /// The allowed TTLs: up to 10 years.
+  package static var allowed: ClosedRange<Duration> { .milliseconds(1) ... .seconds(315_576_000) }
 }

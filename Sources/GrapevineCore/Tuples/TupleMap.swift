@@ -189,6 +189,7 @@ extension TupleMap {
     guard record.value.count <= rules.valueLimit, record.key.count <= Self.keyLimit else {
       counters.tuplesRefusedSize &+= 1
       notices.didRefuse(record.key, length: record.value.count, limit: rules.valueLimit, now: now)
+      if !isOwn { readiness.completeness = .behind }
       return .refused
     }
     let isOfFuture = !clock.accepts(record.clock, now)
@@ -208,6 +209,7 @@ extension TupleMap {
     // Full maps would otherwise evict each other's tombstones in every comparison.
     if isForeignRemoval, !isProof, mayEvict, !table.hasRoom(for: record, at: nil) {
       removals.insert(RemovedKey(key: record.key, weight: 1, date: record.clock))
+      readiness.evictedTombstones += 1
       return .stale
     }
     let obstacle: Reception? = isRecalled ? nil : evictTombstones(for: record, at: place, into: &changes)
@@ -220,6 +222,7 @@ extension TupleMap {
     guard table.hasRoom(for: record, at: place), !exceedsShare else {
       counters.tuplesRefusedFull &+= 1
       notices.didLackRoom(for: record)
+      if !isOwn { readiness.completeness = .behind }
       return .refused
     }
     if !isOwn, let place, isPremature(record, at: place, now: now) {

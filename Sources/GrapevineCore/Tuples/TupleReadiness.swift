@@ -27,6 +27,18 @@ struct TupleReadiness {
   var lacksOnlyRemovedKeys: Bool = false
   /// Whether it was reported that the map refuses tuples.
   var isFullReported = false
+  /// The tombstones that had no room in the table. A neighbour with more room still counts them.
+  var evictedTombstones: Int = 0
+  /// Unlike `isReached`, this changes when the node is cut off or refuses a tuple.
+  var completeness: Completeness = .complete
+
+  /// Whether a node has all the tuples of its neighbours, as far as it knows.
+  enum Completeness {
+    case complete
+    case behind
+    /// A comparison has begun since the node last fell behind.
+    case comparing
+  }
 
   /// The timeout for finding a ready neighbour, after which the node needs none. Chosen here: several
   /// comparisons.
@@ -90,6 +102,9 @@ extension TupleMap {
     }
   }
 
+  /// The number of entries to compare with the count in a neighbour's summary.
+  var receivedCount: Int { table.count + readiness.evictedTombstones }
+
   var hasReadyNeighbour: Bool { (0..<links.count).contains { links[$0].isReady } }
 
   /// Records that this node has all that a neighbour had.
@@ -108,12 +123,12 @@ extension TupleMap {
     guard now >= readiness.decideAt else { return }
     // A full map cannot accept all that a neighbour has.
     let isBehind =
-      counters.tuplesRefusedFull == 0 && (0..<links.count).contains { links[$0].count > table.count }
+      counters.tuplesRefusedFull == 0 && (0..<links.count).contains { links[$0].count > receivedCount }
     guard !hasReadyNeighbour, !isBehind else {
       readiness.decideAt = now + TupleReadiness.patience
       return
     }
-    let missing = Int(clamping: readiness.expected) - table.count
+    let missing = Int(clamping: readiness.expected) - receivedCount
     // A few may have expired, or may have been tombstones that were dropped.
     readiness.missing = counters.tuplesRefusedFull == 0 && missing > table.count / 100 ? missing : 0
     // A node with a store of its own has a complete map, although an older one.
@@ -193,4 +208,7 @@ extension Node {
       present: tuples.table.count,
       expected: max(tuples.table.count, Int(clamping: tuples.readiness.expected)))
   }
+
+  /// Whether neighbours may have tuples that this node lacks, because it was cut off or its map refused some.
+  package var lacksTuples: Bool { tuples.readiness.completeness != .complete && !links.up.isEmpty }
 }

@@ -66,6 +66,46 @@ struct TupleReadinessTests {
     #expect(newcomer.notices.map(\.kind) == [.tuplesRefused])
   }
 
+  @Test func `tombstones that do not fit into a newcomer's smaller map do not keep it unready`() throws {
+    let member = try founder(1_000)
+    for index in 0..<100 { try world.remove("key/\(index)", by: member) }
+    var small = World.tuples
+    small.tuples?.capacity = 950
+    let newcomer = try world.add(2, configuration: small)
+    world.join(newcomer, [member.endpoint])
+    #expect(world.run(5_000) { newcomer.node.isReady })
+    #expect(newcomer.node.tupleCount == 900)
+  }
+
+  @Test func `a member lacks tuples while its map refuses some`() throws {
+    let member = try founder(100)
+    var small = World.tuples
+    small.tuples?.capacity = 128
+    let other = try world.add(2, configuration: small)
+    world.join(other, [member.endpoint])
+    try #require(world.run(3_000) { other.node.isReady })
+    expect(!other.node.lacksTuples)
+    for index in 100..<150 { try world.publish("key/\(index)", [1], by: member) }
+    world.run(100)
+    #expect(!world.run(60_000) { !other.node.lacksTuples })
+    for index in 0..<50 { try world.remove("key/\(index)", by: member) }
+    #expect(world.run(60_000) { !other.node.lacksTuples })
+    #expect(other.node.tupleCount == 100)
+  }
+
+  @Test(arguments: [0, 2_000])
+  func `a member that was cut off lacks tuples until it has caught up`(missed: Int) throws {
+    let members = try world.cluster(3, configuration: World.tuples)
+    world.isolate(members[2])
+    try #require(world.run(60_000) { members[2].node.isCutOff })
+    for index in 0..<missed { try world.publish("key/\(index)", [1], by: members[0]) }
+    world.run(120_000)
+    world.isLost = { _ in false }
+    #expect(world.run(120_000) { !members[2].node.isCutOff && !members[2].node.lacksTuples })
+    #expect(members[2].node.tupleCount == missed)
+    expect(!members[0].node.lacksTuples)
+  }
+
   @Test("steady writes do not keep a newcomer from being ready")
   func steadyWrites() throws {
     let member = try founder(2_000)

@@ -42,6 +42,7 @@ extension TupleMap {
       heldUntil: now + Self.comparisonTime, isYielding: isYielding, since: theirs.sharedSince,
       accepted: counters.tuplesAccepted)
     comparison.begin(terms)
+    if readiness.completeness == .behind { readiness.completeness = .comparing }
     guard isYielding || others <= 4 * ours + 64 else { return askStream(now: now) }
     // The comparison of a replica must include all present versions. Those of its neighbours restart.
     if news.isKept { sketch.thaw() }
@@ -115,7 +116,9 @@ extension TupleMap {
     if terms.isYielding || lacksNothing, writers.isInTouch {
       dates.didShare(through: terms.startedAt, since: terms.since)
     }
-    if !comparison.isRefused, hasAll(of: terms.slot, now: now) { didCompare(with: terms.slot, now: now) }
+    guard !comparison.isRefused, hasAll(of: terms.slot, now: now) else { return }
+    if readiness.completeness == .comparing { readiness.completeness = .complete }
+    didCompare(with: terms.slot, now: now)
   }
 
   /// Whether the versions that a neighbour had are here. Of many, a few that nobody sends have been replaced since.
@@ -126,7 +129,7 @@ extension TupleMap {
     // A replaced version leaves the count as it is. Chosen here: only a difference that outlasts six attempts is taken for
     // tombstones that this node has released.
     let released: Int = links[slot].repeats.count < 6 ? 0 : table.count / 100
-    return Int(clamping: links[slot].count) <= table.count + released
+    return Int(clamping: links[slot].count) <= receivedCount + released
       && (missing == 0 || !incoming.isRepairing(now: now) && missing * 100 < table.count)
   }
 }

@@ -96,8 +96,9 @@ extension TupleMap {
       if victim == place || outbox.contains(victim) {
         skipped += 1
         guard skipped <= table.tombstoneCount else { return .deferred }
-      } else if !release(at: victim, into: &changes) {
-        return .deferred
+      } else {
+        guard release(at: victim, into: &changes) else { return .deferred }
+        readiness.evictedTombstones += 1
       }
       release.evictNext = victim + 1
     }
