@@ -122,13 +122,16 @@ extension ControlRequest {
     _ step: @Sendable (isolated GossipNode, TupleWrite, [UInt8]) async throws -> HeldTuples.Outcome
   ) async -> [Result<HeldTuples.Outcome, any Error>] {
     var (results, written): ([Result<HeldTuples.Outcome, any Error>], [Int]) = ([], [])
-    for (write, value) in batch where !Task.isCancelled {
-      do {
-        let outcome: HeldTuples.Outcome = try await step(node, write, value)
-        if outcome.version != nil { written.append(results.count) }
-        results.append(.success(outcome))
-      } catch {
-        results.append(.failure(error))
+    // This task prefers the control socket's executor, so each `await` would otherwise enqueue it again.
+    await withTaskExecutorPreference(node.executor) {
+      for (write, value) in batch where !Task.isCancelled {
+        do {
+          let outcome: HeldTuples.Outcome = try await step(node, write, value)
+          if outcome.version != nil { written.append(results.count) }
+          results.append(.success(outcome))
+        } catch {
+          results.append(.failure(error))
+        }
       }
     }
     guard !written.isEmpty, batch[0].write.acknowledgement == .stored else { return results }
