@@ -177,7 +177,7 @@ class AsyncNode:
     async def entries(self, prefix: Data = "", *, timeout: float | None = TIMEOUT) -> list[Entry]:
         """Returns the tuples below a prefix, in the order of their keys."""
         answer: Answer = await self._read(protocol.request("tuple-list", prefix), timeout)
-        return [protocol.entry(line) for line in answer if "version" in line]
+        return protocol.entries(answer)
 
     async def put(
         self, key: Data, value: Data, *, ephemeral: bool = False, expires: float | None = None,
@@ -220,14 +220,16 @@ class AsyncNode:
             b" " + word.encode()
             for word in protocol.milliseconds("expires", expires) + protocol.milliseconds("renewed", renewed))
         keys: list[Data] = []
-        requests: list[bytes] = []
+        values: list[bytes] = []
         for pair in tuples.items() if isinstance(tuples, Mapping) else tuples:
             if isinstance(pair, (str, bytes)):
                 raise TypeError(f"{pair!r} is not a pair: pass a mapping, or pairs of keys and values")
             key, value = pair
-            data: bytes = protocol.to_bytes(value)
             keys.append(key)
-            requests.append(b"tuple-put %b %d%b\n%b" % (protocol.key_word(key), len(data), options, data))
+            values.append(protocol.to_bytes(value))
+        requests: list[bytes] = [
+            b"tuple-put %b %d%b\n%b" % (word, len(data), options, data)
+            for word, data in zip(protocol.key_words(keys), values)]
         lines: list[Line] = await self._write_many(keys, requests, deadline_after(timeout))
         return [line["version"] for line in lines[len(lines) - len(requests):]]
 
@@ -236,7 +238,7 @@ class AsyncNode:
         if isinstance(keys, (str, bytes)):
             raise TypeError("keys is a single key: pass a list of keys, or call remove")
         names: list[Data] = list(keys)
-        requests: list[bytes] = [b"tuple-remove %b\n" % protocol.key_word(key) for key in names]
+        requests: list[bytes] = [b"tuple-remove %b\n" % word for word in protocol.key_words(names)]
         for index in self._find_held(names):
             self._held.forget(protocol.to_text(names[index]))
         return sum(line["found"] for line in await self._write_many(names, requests, deadline_after(timeout)))

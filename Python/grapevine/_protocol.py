@@ -5,6 +5,7 @@ import fnmatch
 import functools
 import json
 import re
+from collections.abc import Iterable
 from typing import Any, NamedTuple, TypeVar
 
 Data = str | bytes | bytearray | memoryview
@@ -131,12 +132,14 @@ def _escape(found: re.Match[bytes]) -> bytes:
     return b"%%%02x" % found[0][0]
 
 
-def key_word(key: Data) -> bytes:
-    """Returns a key as a word of a request."""
-    data: bytes = to_bytes(key)
-    if len(data) > 255:
-        raise Error(f"a key has {len(data)} bytes, and may have at most 255", "keyTooLong")
-    return _word(data)
+def key_words(keys: Iterable[Data]) -> list[bytes]:
+    """Returns keys as words of requests."""
+    data: list[bytes] = [
+        key.encode("utf-8", "surrogateescape") if type(key) is str else to_bytes(key) for key in keys]
+    if (longest := max(map(len, data), default=0)) > 255:
+        raise Error(f"a key has {longest} bytes, and may have at most 255", "keyTooLong")
+    # One search shows that most batches need no escapes.
+    return data if all(data) and not _UNSAFE.search(b"".join(data)) else [_word(key) for key in data]
 
 
 def words(*items: Data) -> bytes:
@@ -233,6 +236,15 @@ def entry(line: Line) -> Entry:
     end: float | None = line["expiresAt"] / 1000 if "expiresAt" in line else None
     # This saves a call of Python code for each tuple of a list.
     return tuple.__new__(Entry, (key(line), value(line) or b"", line["version"], end, "ephemeral" in line))
+
+
+def entries(answer: Answer) -> list[Entry]:
+    """Returns the tuples of a list. A permanent tuple of text, which has four fields, takes no Python call."""
+    new = tuple.__new__
+    return [
+        new(Entry, (line["key"], line["value"].encode(), line["version"], None, False))
+        if len(line) == 4 and "key" in line and "value" in line else entry(line)
+        for line in answer if "version" in line]
 
 
 def member(line: Line) -> Member | None:
