@@ -239,12 +239,17 @@ def entry(line: Line) -> Entry:
 
 
 def entries(answer: Answer) -> list[Entry]:
-    """Returns the tuples of a list. A permanent tuple of text, which has four fields, takes no Python call."""
+    """Converts the lines of a list to tuples.
+
+    It empties `answer` as it goes, so that the tuples reuse the memory of the lines.
+    """
     new = tuple.__new__
+    answer.reverse()
+    # A permanent tuple with a text key and value has four fields, and needs no call of Python code.
     return [
         new(Entry, (line["key"], line["value"].encode(), line["version"], None, False))
         if len(line) == 4 and "key" in line and "value" in line else entry(line)
-        for line in answer if "version" in line]
+        for line in map(list.pop, [answer] * len(answer)) if "version" in line]
 
 
 def member(line: Line) -> Member | None:
