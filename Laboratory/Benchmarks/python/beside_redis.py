@@ -153,6 +153,13 @@ def echo(connect: Callable[[], Client], is_listening: Any) -> None:
             count = 0
 
 
+def microseconds(step: Callable[[], object], count: int) -> float:
+    start: float = time.perf_counter()
+    for _ in range(count):
+        step()
+    return (time.perf_counter() - start) / count * 1e6
+
+
 def measure(client: Client, replies: Iterator[bytes], read: Callable[[], object]) -> dict[str, float]:
     def rate(calls: int, batch: int) -> float:
         start: float = time.perf_counter()
@@ -163,12 +170,15 @@ def measure(client: Client, replies: Iterator[bytes], read: Callable[[], object]
             sys.exit("messages are missing")
         return calls * batch / (time.perf_counter() - start)
 
-    def microseconds(step: Callable[[], object], count: int) -> float:
-        start: float = time.perf_counter()
-        for _ in range(count):
-            step()
-        return (time.perf_counter() - start) / count * 1e6
+    return {
+        "messages a second, singly": rate(5_000, 1),
+        f"messages a second, {BATCH} a call": rate(300, BATCH),
+        "round trip, µs": statistics.median(microseconds(lambda: rate(0, 0), 1) for _ in range(500)),
+        "read of a flag, µs": microseconds(read, 5_000),
+    }
 
+
+def measure_bulk(client: Client) -> dict[str, float]:
     def batched(call: Callable[[], int]) -> float:
         return microseconds(lambda: call() == len(KEYS) or sys.exit("keys are missing"), 1) / len(KEYS)
 
@@ -181,10 +191,6 @@ def measure(client: Client, replies: Iterator[bytes], read: Callable[[], object]
                 lambda: exchange(link, pipelines.pop(), lines * PIPELINE), len(pipelines)) / PIPELINE
 
     return {
-        "messages a second, singly": rate(5_000, 1),
-        f"messages a second, {BATCH} a call": rate(300, BATCH),
-        "round trip, µs": statistics.median(microseconds(lambda: rate(0, 0), 1) for _ in range(500)),
-        "read of a flag, µs": microseconds(read, 5_000),
         "bulk load, µs a key": microseconds(client.load, 1) / len(KEYS),
         "bulk read, µs a key": batched(client.read_all),
         "bulk removal, µs a key": batched(client.remove_all),
@@ -194,15 +200,19 @@ def measure(client: Client, replies: Iterator[bytes], read: Callable[[], object]
     }
 
 
-def start_redis(bed: Bed, brokers: Path) -> int:
+def start_redis(bed: Bed, brokers: Path, primary: int | None = None) -> int:
+    """Starts a server, or a replica of the server at a port, and returns its port."""
     with socket.socket() as probe:
         probe.bind(("127.0.0.1", 0))
         port: int = probe.getsockname()[1]
     libraries: str = ":".join(map(str, brokers.glob("usr/lib/*-linux-gnu")))
     server: subprocess.Popen[bytes] = bed.spawn(
         brokers / "usr/bin/redis-server", "--bind", "127.0.0.1", "--port", str(port), "--save", "",
+        "--dir", bed.folder, "--repl-diskless-sync-delay", "0",
+        *(["--replicaof", "127.0.0.1", str(primary)] if primary else []),
         env={**os.environ, "LD_LIBRARY_PATH": libraries}, stdout=subprocess.PIPE)
-    if not any(b"Ready to accept" in line for line in server.stdout or []):
+    ready: bytes = b"Finished with success" if primary else b"Ready to accept"
+    if not any(ready in line for line in server.stdout or []):
         sys.exit("Redis has not started: run 'make brokers'")
     return port
 
@@ -223,6 +233,11 @@ def main(program: str, brokers: Path) -> int:
         clients: list[Client] = [Package(first.path), RedisPy(port)]
         ends = [(client, client.listen("back"), client.reader()) for client in clients]
         runs: list[list[dict[str, float]]] = [[measure(*end) for end in ends] for _ in range(ROUNDS)]
+        # The first agent replicates each write to the second, so Redis gets a replica for these rows.
+        start_redis(bed, brokers, primary=port)
+        for run in runs:
+            for figures, client in zip(run, clients):
+                figures.update(measure_bulk(client))
     print("| | grapevine | redis-py | ratio |\n|---|---|---|---|")
     ratios: list[float] = []
     for name in runs[0][0]:
