@@ -414,9 +414,11 @@ struct HistoryTests {
     let found = newcomer.node.broadcasts.streams.place(of: sender.id.value, .reliable)
     let place = try #require(found)
     newcomer.node.broadcasts.streams.raiseStart(of: place, to: 40)
-    let entry = DigestEntry(origin: sender.id.value, floor: 40, available: 40, hops: 1, ranges: 0)
+    // After its copy was requested, it skips only what lies before a neighbour's history.
+    var entry = DigestEntry(origin: sender.id.value, floor: 50, available: 50, hops: 1, ranges: 0)
+    entry.history.ofBudget = 38
     newcomer.node.limitHistory(of: place, after: entry, from: 0, now: world.now, into: &newcomer.effects)
-    #expect(newcomer.node.broadcasts.streams.floor(of: sender.id.value) == 40)
+    #expect(newcomer.node.broadcasts.streams.floor(of: sender.id.value) == 38)
     #expect(kept(of: sender, at: newcomer) == Array(1...10))
   }
 }
