@@ -249,7 +249,7 @@ def entries(answer: Answer) -> list[Entry]:
     return [
         new(Entry, (line["key"], line["value"].encode(), line["version"], None, False))
         if len(line) == 4 and "key" in line and "value" in line else entry(line)
-        for line in map(list.pop, [answer] * len(answer)) if "version" in line]
+        for _ in range(len(answer)) if "version" in (line := answer.pop())]
 
 
 def member(line: Line) -> Member | None:
