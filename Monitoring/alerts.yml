@@ -64,6 +64,16 @@ groups:
           description: "The agent is partitioned, or all other members have failed. Its clients cannot exchange messages with the rest of the cluster."
           action: "Check the network of that machine, or the network policies of that pod. If the other members are gone for good, run 'grapevine forget --failed' there."
 
+      - alert: GrapevineRolePaused
+        expr: grapevine_paused_roles > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The member {{ $labels.instance }} of {{ $labels.job }} cannot reach a majority of the hosts of a role."
+          description: "The member runs no entities or jobs of that role, and 'grapevine owner' fails there. If half of the hosts have crashed, no member runs them."
+          action: "Run 'grapevine health' there to see the role. Repair the partition, or restart the crashed hosts. If they are gone for good, run 'grapevine forget --failed'."
+
       - alert: GrapevineCommandsFailed
         expr: grapevine_unapplied_keys > 0
         for: 1m

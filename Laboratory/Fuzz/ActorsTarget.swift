@@ -2,6 +2,7 @@
 //
 // The first byte of an input chooses the kind of the rest: the head or the body of a message, a name, or a list of pieces of names.
 
+import Grapevine
 @testable import GrapevineActors
 
 /// The readers of messages and names.
@@ -51,6 +52,10 @@ final class ActorsTarget: FuzzTarget {
     case .thrown:
       _ = try message.readText()
       look(up: try message.readText())
+    case .request:
+      _ = try message.readText()
+      if try message.read(UInt8.self) != 0 { _ = try message.readText() }
+      _ = try message.readContent()
     default: _ = message.failure
     }
   }

@@ -48,10 +48,8 @@ public final class GossipActorSystem: Sendable {
   ///   has left or has no direct messages.
   public init(_ node: GossipNode, configuration: Configuration = .init()) async throws {
     try configuration.validate()
-    let host = try await node.actorHost { CallRouter(run: node.identity, core: $0, wake: $1) }
-    guard let router = host as? CallRouter else { throw DirectError.notConnected }
-    (self.node, self.configuration, self.router) = (node, configuration, router)
-    try router.attach(self)
+    (self.node, self.configuration, router) = (node, configuration, try await node.callRouter())
+    try router.attach(self, limits: configuration.callLimits)
     node.coding.set(self, at: .actorSystemKey)
   }
 
@@ -77,8 +75,11 @@ public final class GossipActorSystem: Sendable {
   }
 
   /// Adds the counts of actors to those of calls.
-  func complete(_ counters: Statistics) -> Statistics {
-    var statistics: Statistics = counters
+  func complete(_ totals: CallTotals) -> Statistics {
+    var statistics: Statistics = Statistics(
+      outgoing: CallCounters(totals.outgoing), incoming: CallCounters(totals.incoming),
+      bytesSent: totals.bytesSent,
+      bytesReceived: totals.bytesReceived, messagesDropped: totals.messagesDropped)
     (statistics.actors, statistics.publications) = registry.counts
     statistics.entities = entityKinds.entityCount
     for host in entityKinds.hosts {
@@ -181,7 +182,14 @@ extension GossipActorSystem {
   nonisolated(nonsending) func exchange(_ message: MessageWriter, with run: MemberID, timeout: Duration)
     async throws -> MessageReader
   {
-    var reply = try await router.call(message, to: run, timeout: timeout)
+    var reply: MessageReader
+    do {
+      reply = try await router.call(message, to: run, timeout: timeout)
+    } catch let failure as CallFailure {
+      let reason: RemoteCallError.Reason =
+        RemoteCallError.Reason(rawValue: failure.reason.rawValue) ?? .notConnected
+      throw RemoteCallError(reason, failure.detail, wasSent: failure.wasSent)
+    }
     guard reply.kind == .returned else { throw coder.readError(from: &reply) }
     return reply
   }

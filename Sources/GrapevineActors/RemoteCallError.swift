@@ -78,15 +78,6 @@ public struct RemoteCallError: DistributedActorSystemError, Equatable, CustomStr
   /// The beginning of a detail about a function that exists, but would crash Swift's runtime.
   static let unsupported: String = "Swift cannot call"
 
-  /// The detail of a call that its callee has given up, so that no timeout would have helped.
-  static let lost: String = "the callee had declared this member failed"
-
-  /// The detail of a call that ended before its own timeout, so that a longer one would not have helped.
-  static let unconfirmed: String = "the actor's member has not confirmed the call within direct.patience"
-
-  /// The detail of a call that a member has refused, or would refuse, during its drain.
-  static let leaving: String = "it is leaving"
-
   /// The details of limits that have no reason of their own.
   static let manyEntities: String = "the callee has reached entityLimit"
   static let longContext: String = "callContext has more than \(MessageWriter.contextLimit) bytes"
@@ -94,8 +85,10 @@ public struct RemoteCallError: DistributedActorSystemError, Equatable, CustomStr
   /// The cause where the usual advice would mislead. Entities are not looked up, and have keys.
   private var ownAdvice: String? {
     if reason == .unknownTarget, detail.hasPrefix(Self.unsupported) { return "\(detail): use concrete types" }
-    if detail == Self.lost { return "\(detail), and will not reply: retry if that is harmless" }
-    if detail == Self.unconfirmed { return "\(detail), and may have failed: retry if that is harmless" }
+    if detail == CallFailure.lost { return "\(detail), and will not reply: retry if that is harmless" }
+    if detail == CallFailure.unconfirmed {
+      return "\(detail), and may have failed: retry if that is harmless"
+    }
     if detail == Self.manyEntities { return "\(detail): raise it, add hosts, or stop idle entities sooner" }
     if detail == Self.longContext { return "\(detail): pass long values as arguments" }
     guard let key = actor?.entity?.key else { return nil }

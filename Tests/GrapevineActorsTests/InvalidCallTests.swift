@@ -1,8 +1,8 @@
 import Foundation
-import Grapevine
 import TestSupport
 import Testing
 
+@testable import Grapevine
 @testable import GrapevineActors
 
 @Suite("Calls that a callee cannot run", .timeLimit(.minutes(5)))

@@ -17,7 +17,7 @@ struct OwnerCampaignTests {
   private static let second: Nanoseconds = 1_000_000_000
 
   /// Five members, each with its own time of day, whose terms differ by up to an hour. Every third seed has round trips of 600 ms, the others of 20 ms.
-  private func cluster(_ seed: UInt64, least: Int = 1) throws -> (OwnerWorld, latency: Nanoseconds) {
+  private func cluster(_ seed: UInt64, least: Int = 0) throws -> (OwnerWorld, latency: Nanoseconds) {
     let latency = (seed % 3 == 0 ? 300 : 10) * OwnerWorld.millisecond
     let world = OwnerWorld(seed: seed, latency: latency, rules: RoleRules(leastMembers: least))
     for _ in 0..<5 {
@@ -222,7 +222,7 @@ struct OwnerCampaignTests {
   @Test func `a member that was left out restarts its keys, also in a view that it knew before its offer`()
     throws
   {
-    let (world, _) = try cluster(1)
+    let (world, _) = try cluster(1, least: 1)
     let last = try world.start(isHost: false)
     world.run(3_000)
     last.isHost = true
@@ -303,7 +303,7 @@ struct OwnerCampaignTests {
   }
 
   @Test func `a store that ignores claims is caught`() throws {
-    let (world, _) = try cluster(1)
+    let (world, _) = try cluster(1, least: 1)
     let store = OwnerStore(seed: 1)
     (store.checksClaims, world.store) = (false, store)
     try inflict(.partition, on: world)

@@ -13,14 +13,15 @@ final class OwnerCron {
   }
 
   private let count: Int
+  private let least: Int
   private let followsClocks: Bool
   /// By their times, in steps of the world.
   private var rounds: [Int: Round] = [:]
   private var waiting: [(time: Int, member: OwnerWorld.Member, question: OwnerQuestion)] = []
 
   /// - Parameter followsClocks: Whether each host starts the line by its own time of day, or all at the same instant.
-  init(count: Int = 1, followsClocks: Bool = false) {
-    (self.count, self.followsClocks) = (count, followsClocks)
+  init(count: Int = 1, least: Int = 3, followsClocks: Bool = false) {
+    (self.count, self.least, self.followsClocks) = (count, least, followsClocks)
   }
 
   /// Starts the line for the next key, and collects answers.
@@ -32,7 +33,7 @@ final class OwnerCron {
         (
           time, member,
           OwnerQuestion(
-            key: key(at: time), count: count, least: 3, batchTime: batchTime, member.node, now: now)
+            key: key(at: time), count: count, least: least, batchTime: batchTime, member.node, now: now)
         ))
     }
     waiting.removeAll { time, member, question in

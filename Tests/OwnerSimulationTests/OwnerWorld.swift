@@ -14,6 +14,7 @@ final class OwnerWorld {
     var node: Node
     var effects = Effects(for: Configuration())
     var ownership = Ownership(role: "rooms")
+    let number: UInt32
     let endpoint: Endpoint
     /// The error of its time of day, and a further one of the clock from which its terms begin, in milliseconds.
     var clockError: Int64
@@ -34,6 +35,7 @@ final class OwnerWorld {
     var delay: Nanoseconds = 0
 
     init(_ number: UInt32, name: String, seed: UInt64) throws {
+      self.number = number
       var configuration = Configuration()
       configuration.membership?.name = name
       (endpoint, skew) = (Endpoint(ipv4: 0x0a00_0000 + number, port: 7946), seed % 3_600_000)
@@ -86,17 +88,22 @@ final class OwnerWorld {
     var writes = 0
   }
 
-  init(seed: UInt64, latency: Nanoseconds, rules: RoleRules = RoleRules()) {
+  init(seed: UInt64, latency: Nanoseconds, rules: RoleRules = RoleRules(leastMembers: 1)) {
     (generator, self.latency, self.rules) = (Generator(seed: seed), latency, rules)
   }
 
   @discardableResult
-  func start(clockError: Int64? = nil, isHost: Bool = true) throws -> Member {
+  func start(clockError: Int64? = nil, isHost: Bool = true, side: Int = 0, as former: Member? = nil) throws
+    -> Member
+  {
     started += 1
-    let member = try Member(started, name: "m\(started)", seed: generator.next())
+    let number = former?.number ?? started
+    let member = try Member(number, name: "m\(number)", seed: generator.next())
+    member.side = side
     (member.clockError, member.isHost) = (clockError ?? member.clockError, isHost)
     member.node.setTimeOfDay(milliseconds: timeOfDay(member), now: now)
-    member.node.join(members.prefix(1).map(\.endpoint), now: now, into: &member.effects)
+    member.node.join(
+      members.filter { $0.side == side }.prefix(1).map(\.endpoint), now: now, into: &member.effects)
     members.append(member)
     return member
   }
@@ -157,9 +164,9 @@ final class OwnerWorld {
       }
     }
     member.node.advance(now: now, into: &member.effects)
-    if wasPaused || reportsVerdicts && member.effects.notices.contains(where: { $0.kind == .declaredFailed })
-    {
-      member.ownership.lapse()
+    let isAccused = reportsVerdicts && member.effects.notices.contains { $0.kind == .declaredFailed }
+    if wasPaused || isAccused && !rules.hasQuorum {
+      member.ownership.lapse(now: now)
       member.isDue = true
     }
     if member.readsRecords { follow(member) } else { member.effects.removeChanges() }

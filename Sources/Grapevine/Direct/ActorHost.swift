@@ -28,20 +28,18 @@ package protocol ActorHost: AnyObject, Sendable {
 }
 
 extension GossipNode {
-  /// Returns the node's host, which `make` creates at the first call; nil when the node has left.
+  /// Returns the node's router of calls, which the first call creates.
   ///
-  /// - Parameter make: Receives the node's configuration, and a function that schedules a step from any
-  ///   thread.
-  /// - Throws: `DirectError.disabled`.
-  package func actorHost(
-    _ make: @Sendable (GrapevineCore.Configuration, @escaping @Sendable () -> Void) -> any ActorHost
-  ) throws(DirectError) -> (any ActorHost)? {
-    guard !client.hasLeft else { return nil }
-    if let host = client.directInbox.host { return host }
+  /// - Throws: `DirectError.disabled`, or `DirectError.notConnected` if the node has left.
+  package func callRouter() throws(DirectError) -> CallRouter {
+    guard !client.hasLeft else { throw .notConnected }
+    if let router = client.directInbox.host as? CallRouter { return router }
     try client.driver.node.receiveActorMessages()
-    client.directInbox.host = make(client.driver.node.configuration) { [loop] in loop.wake() }
-    client.driver.actors = client.directInbox.host
-    return client.directInbox.host
+    let router: CallRouter = CallRouter(run: identity, core: client.driver.node.configuration) { [loop] in
+      loop.wake()
+    }
+    (client.directInbox.host, client.driver.actors) = (router, router)
+    return router
   }
 
   /// The context in which the node's messages and tuples are decoded.

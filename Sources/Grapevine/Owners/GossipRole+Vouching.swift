@@ -10,13 +10,13 @@ extension GossipNode {
   private static var vouchingPause: Nanoseconds { 20_000_000 }
   private static var objectionTime: Duration { .milliseconds(100) }
 
-  /// Returns the first owners of a key, unless the node was paused or declared failed just now.
+  /// Returns the first owners of a key, unless the node was paused or cut off just now.
   ///
   /// The owners are those at the time of the question, however long the answers of the others take. So of members that are asked
   /// at the same instant and the same time of day, only one names itself.
   ///
-  /// - Parameter least: The members of the role that must have heard an owner just now, itself among them. The others must
-  ///   also have confirmed a key that it has gained by its own offer or by a failure.
+  /// - Parameter least: The members of the role that must have heard an owner just now, itself among them; 0 for a
+  ///   majority. The others must also have confirmed a key that it has gained by its own offer or by a failure.
   package func owners(of key: String, count: Int, in role: GossipRole, least: Int?) async throws -> [KeyOwner]
   {
     let askedAt: Instant = MonotonicClock.now()
@@ -30,7 +30,7 @@ extension GossipNode {
     if owners.contains(where: { $0.run == identity }), !isAccepted(by: least, of: placement) {
       client.roles.pendingClaims += 1
       defer { client.roles.pendingClaims -= 1 }
-      let heardAt: Instant = try await waitUntilHeard(for: question, by: placement)
+      let heardAt: Instant = try await waitUntilHeard(for: question, by: placement, in: role)
       try await Task.sleep(for: Self.objectionTime)
       client.roles.accepted = (placement, least, heardAt)
     }
@@ -64,7 +64,7 @@ extension GossipNode {
   }
 
   private func checkLapse(of role: GossipRole, around instant: Instant) throws(OwnerDoubt) {
-    if role.isPaused || client.roles.hasLapsed(around: instant) { throw .lapsed }
+    if role.isPaused || role.ownership.withLock({ $0.hasLapsed(around: instant) }) { throw .lapsed }
   }
 
   /// Pings the hosts whose answers a question needs, and returns since when enough of them have heard this node.
@@ -84,10 +84,16 @@ extension GossipNode {
   }
 
   /// Waits for recent answers of enough hosts, and returns when those heard this node.
-  private func waitUntilHeard(for question: OwnerQuestion, by placement: KeyPlacement) async throws -> Instant
+  private func waitUntilHeard(for question: OwnerQuestion, by placement: KeyPlacement, in role: GossipRole)
+    async throws -> Instant
   {
     while true {
-      let (heardAt, now): (Instant, Instant) = (callRoll(for: question, in: placement), MonotonicClock.now())
+      let now: Instant = MonotonicClock.now()
+      // The lease of a majority already pings all hosts.
+      let heardAt: Instant =
+        question.least > 0
+        ? callRoll(for: question, in: placement)
+        : role.ownership.withLock { $0.majorityHeardAt(client.driver.node, now: now) }
       if isRecent(heardAt) { return heardAt }
       guard now < question.deadline else { throw OwnerDoubt.unreachable }
       try await pause(until: question.deadline)
@@ -96,7 +102,7 @@ extension GossipNode {
 
   /// Returns whether the answers for an earlier question still suffice, so that a series of questions waits for objections once.
   private func isAccepted(by least: Int, of placement: KeyPlacement) -> Bool {
-    client.roles.accepted.map { $0.least >= least && isRecent($0.heardAt) && $0.hosts == placement } ?? false
+    client.roles.accepted.map { $0.least == least && isRecent($0.heardAt) && $0.hosts == placement } ?? false
   }
 
   private func isRecent(_ heardAt: Instant) -> Bool {

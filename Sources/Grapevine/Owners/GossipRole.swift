@@ -30,11 +30,17 @@ extension GossipNode {
 
   /// The names of the roles that this node offers.
   package var offeredRoles: [String] { client.roles.offered.map(\.name) }
+
+  /// The names of the roles that this node has paused, because it cannot reach their quorum.
+  package var pausedRoles: [String] {
+    client.roles.offered.filter { role in role.ownership.withLock { $0.lacksQuorum } }.map(\.name).sorted()
+  }
 }
 
 /// A group of members that divide keys among themselves, so that each key has one owner.
 ///
-/// A member joins the group by calling ``offer()``. Any node can look up the owner of a key.
+/// A member joins the group by calling ``serve(_:)`` or ``offer()``. Any node can send a request to the group, or
+/// look up the owner of a key.
 ///
 /// Ownership is not based on consensus. Two nodes may disagree while a change spreads, and during a partition
 /// each side assigns every key to its own members.
@@ -46,6 +52,7 @@ public final class GossipRole: Sendable {
   let ownership: Mutex<Ownership>
   /// The tasks that wait for a change.
   let changes: BackPressure = BackPressure()
+  let requests: Mutex<RequestBalancer> = Mutex(RequestBalancer())
   private let due: DueRoles
   private let pauses: PauseWatch
   private let notices: Feed<Notice>
@@ -97,10 +104,11 @@ public final class GossipRole: Sendable {
     _ = try await offer(rules, store: store)
   }
 
-  /// Stops offering the role. Returns when the role's entities and jobs on this node have stopped, or after
+  /// Stops offering and serving the role. Returns when the role's entities and jobs on this node have stopped, or after
   /// `handoverTimeout`.
   public func withdraw() async {
     await node.node?.withClient { [name] in $0.deferredOffers.remove(name) }
+    stopServing()
     change { ownership in
       isSuspended.store(false, ordering: .sequentiallyConsistent)
       ownership.withdraw(now: MonotonicClock.now())
@@ -163,6 +171,7 @@ public final class GossipRole: Sendable {
       ? ConfigurationError(description: "\(Notice(.otherStore, name: name))") : nil
   }
 
+  var owningNode: GossipNode? { node.node }
   var coding: CodingContext? { node.node?.coding }
 
   func report(_ notice: Notice) { notices.send(notice) }

@@ -32,8 +32,9 @@ final class NodeRoles {
   /// Only these roles are looked at in a step, so that idle ones cost nothing.
   let due: DueRoles = DueRoles()
   @exclusivity(unchecked) private var deadlines: [String: Instant] = [:]
+  /// No deadline is earlier, so that most steps of the node need not read them.
+  private var earliest: Instant = .never
   private var hasEnded: Bool = false
-  private var lapsedAt: Instant?
   /// The questions for an owner that this node will answer with itself, once the others have answered.
   var pendingClaims: Int = 0
   /// When a least number of some hosts last heard this node, and none objected.
@@ -47,15 +48,8 @@ final class NodeRoles {
   /// The shortest batch that is waited for. Chosen here: up to ten hosts read each change at once.
   private static var leastBatchTime: Nanoseconds { 5_000_000 }
 
-  /// The time after a pause or a return in which another member may just have begun the work of a key. Chosen here: machines start
-  /// the same cron job a few seconds apart.
-  private static var lapseTime: Nanoseconds { 5_000_000_000 }
-
   var isEmpty: Bool { entries.isEmpty }
   var offered: [GossipRole] { entries.values.compactMap(\.offered) }
-
-  /// Returns whether the node has lapsed shortly before an instant, or since.
-  func hasLapsed(around instant: Instant) -> Bool { lapsedAt.map { instant < $0 + Self.lapseTime } ?? false }
 
   /// Returns the role of a name, which `make` creates when the program holds none.
   func role(_ name: String, driver: NodeDriver, make: () -> GossipRole) -> GossipRole {
@@ -98,15 +92,14 @@ final class NodeRoles {
     let name: String = String(decoding: key.dropFirst(RoleRecord.root.count).dropLast(17), as: UTF8.self)
     guard let time = entries[name]?.batchTime else { return }
     let readAt: Instant = time < Self.leastBatchTime ? Instant() : MonotonicClock.now() + time
-    deadlines[name] = min(deadlines[name] ?? .never, readAt)
+    (deadlines[name], earliest) = (min(deadlines[name] ?? .never, readAt), min(earliest, readAt))
   }
 
   /// Ends all instances, since other members may have taken over their keys.
-  func lapse(driver: NodeDriver) {
-    if !offered.isEmpty { lapsedAt = MonotonicClock.now() }
-    for role in offered {
+  func lapse(driver: NodeDriver, where isAffected: (GossipRole) -> Bool = { _ in true }) {
+    for role in offered where isAffected(role) {
       let introducedAt: Instant = Self.introductionEnd(driver)
-      role.ownership.withLock { $0.lapse(introducedAt: introducedAt) }
+      role.ownership.withLock { $0.lapse(now: MonotonicClock.now(), introducedAt: introducedAt) }
       _ = step(role, driver: driver)
     }
   }
@@ -114,6 +107,7 @@ final class NodeRoles {
   /// Steps the roles that are due, and returns when to step again: at once when a record is to be sent.
   func step(driver: NodeDriver, now: Instant) -> Instant {
     var (names, hasWritten): (Set<String>, Bool) = (due.take(), false)
+    guard now >= earliest || !names.isEmpty else { return earliest }
     for (name, deadline) in deadlines where now >= deadline { names.insert(name) }
     for name in names {
       guard let entry = entries[name], let role = entry.role else {
@@ -123,9 +117,9 @@ final class NodeRoles {
       _ = step(role, driver: driver)
       if entries[name]?.written != entry.written { hasWritten = true }
     }
+    earliest = deadlines.values.min() ?? .never
     // The roll call may have pings to send.
-    return hasWritten
-      ? now : min(deadlines.values.min() ?? .never, names.isEmpty ? .never : driver.node.nextDeadline)
+    return hasWritten ? now : min(earliest, driver.node.nextDeadline)
   }
 
   /// Steps one role, and returns why its record was not written.
@@ -155,6 +149,7 @@ final class NodeRoles {
     }
     entry.offered = record == nil && entry.written == nil ? nil : role
     (entries[role.name], deadlines[role.name]) = (entry, deadline == .never ? nil : deadline)
+    earliest = min(earliest, deadline)
     role.changes.open()
     return failure
   }
@@ -201,7 +196,8 @@ extension NodeClient {
       guard pause >= PauseWatch.usualLimit || !roles.offered.isEmpty else { return }
       notices.send(Notice(.wasPaused, amount: .nanoseconds(Int64(clamping: pause))))
     } else if !roles.isEmpty, driver.effects.notices.contains(where: { $0.kind == .declaredFailed }) {
-      roles.lapse(driver: driver)
+      // The verdict may be that of a returning minority. In a role with a quorum, the lease tells who was cut off.
+      roles.lapse(driver: driver) { !$0.rules.hasQuorum }
     }
   }
 }

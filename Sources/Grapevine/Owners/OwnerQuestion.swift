@@ -1,4 +1,4 @@
-// The question of `grapevine owner --least`, and why it may have no answer.
+// The question of `grapevine owner`, and why it may have no answer.
 //
 // Each member answers for the instant at which it was asked, also when the news of a move reaches it later. The version of a record
 // tells when a host released its keys, and the next owner compares that with its own time of day, as cron does. A date in the
@@ -10,6 +10,7 @@ import GrapevineCore
 package struct OwnerQuestion {
   let key: String
   let count: Int
+  /// The quorum; 0 for a majority.
   let least: Int
   let askedAt: Instant
   /// When a withdrawal from before the question has arrived.
@@ -41,6 +42,7 @@ package struct OwnerQuestion {
 /// Why a member cannot vouch for the owners of a key.
 package enum OwnerDoubt: Error, CustomStringConvertible {
   case lapsed
+  case noMajority
   case tooFew(hosts: Int)
   case unreachable
   case unconfirmed
@@ -48,7 +50,9 @@ package enum OwnerDoubt: Error, CustomStringConvertible {
 
   package var description: String {
     switch self {
-    case .lapsed: "it was paused or declared failed just now, so another member may have owned the key"
+    case .lapsed: "it was paused or cut off just now, so another member may have owned the key"
+    case .noMajority:
+      "it cannot reach a majority of the role's members: look for a partition, restart crashed agents, or run 'grapevine forget --failed' if they are gone for good"
     case .tooFew(0): "no member offers the role: check its name, or start agents with --offer"
     case .tooFew(let hosts):
       "it knows only \(counted(hosts, "member")) of the role, fewer than --least: look for stopped agents or a partition"

@@ -37,13 +37,22 @@ package struct Ownership {
   }
 
   private var records: RoleRecords
-  private(set) var rules: RoleRules = RoleRules()
+  private(set) var rules: RoleRules = RoleRules(leastMembers: 1)
   private var own: KeyOwner?
   package private(set) var stance: Stance = .watching
   /// The offers of the present view; without this member's own while that is refused.
   package private(set) var placement: KeyPlacement = KeyPlacement([])
   private var exclusion: Exclusion = .none
   private var lease: RoleLease = RoleLease()
+  private var majority: Majority = Majority()
+  /// Whether this host cannot reach its quorum, so that other hosts may soon take over.
+  package private(set) var isCutOff: Bool = false
+  private var lapsedAt: Instant?
+  /// Whether this member has a handler for requests to the role.
+  var isServing: Bool = false
+  /// The hosts that serve requests, and when the last one stopped.
+  private(set) var servers: KeyPlacement = KeyPlacement([])
+  private(set) var servedUntil: Instant?
   private var hasReportedShortage: Bool = false
   private var store: UInt64?
   /// See `RoleRecord.asks`.
@@ -67,12 +76,16 @@ package struct Ownership {
   private var tenures: [ExactKey: Tenure] = [:]
   private var endingKeys: [ExactKey: KeyMark] = [:]
   /// The last record with few enough ending keys.
-  private var confirmed: (view: UInt64, ending: Set<KeyMark>) = (0, [])
+  private var confirmed: (view: UInt64, ending: Set<KeyMark>, roster: Roster?) = (0, [], nil)
   private var dueEnds: [@Sendable () -> Void] = []
   private var notices: [Notice] = []
 
   /// Views that are remembered. Chosen here: more than a rolling update makes while one record travels.
   static var viewLimit: Int { 64 }
+
+  /// The time after a pause or a return in which another member may just have begun the work of a key. Machines start the same
+  /// cron job a few seconds apart.
+  private static var lapseTime: Nanoseconds { 5_000_000_000 }
 
   package init(role: String) { records = RoleRecords(role: role) }
 
@@ -87,16 +100,28 @@ package struct Ownership {
       ? nil
       : RoleRecord(
         generation: generation, isLeaving: !isOffering, view: confirmed.view, ending: confirmed.ending,
-        agreed: agreed, ceiling: terms.ceiling, store: store, asks: reach.asks, answers: reach.answers)
+        agreed: agreed, ceiling: terms.ceiling, store: store, asks: reach.asks, answers: reach.answers,
+        roster: confirmed.roster, serves: isServing ? true : nil)
   }
 
   /// The members whose answers renew the lease. Pass them to `Node.callRoll` after each step.
   package var calledHosts: [MemberID] {
-    stance != .watching && rules.leastMembers > 1 ? placement.members.filter { $0 != own }.map(\.run) : []
+    stance != .watching && rules.hasQuorum ? placement.members.filter { $0 != own }.map(\.run) : []
   }
 
-  /// Whether too few hosts answer, so that a majority may soon take over.
-  package var isCutOff: Bool { lease.isLost }
+  /// Whether this host offers the role, but lacks its quorum.
+  package var lacksQuorum: Bool { isOffering && (isCutOff || placement.members.count < rules.leastMembers) }
+
+  /// Returns whether this host was paused or cut off shortly before an instant, or since.
+  package func hasLapsed(around instant: Instant) -> Bool {
+    lapsedAt.map { instant < $0 + Self.lapseTime } ?? false
+  }
+
+  /// Returns the time since which a majority of the hosts has heard from this one.
+  func majorityHeardAt(_ node: borrowing Node, now: Instant) -> Instant {
+    guard let own else { return Instant() }
+    return majority.heardAt(own.id, among: placement.members, node, now: now)
+  }
 
   /// The time from a change of a record to the step that reads it. Every host answers each view that it reads, and each answer goes to all
   /// hosts, so large roles read in batches. Chosen here: 50 µs for each record that a round delivers.
@@ -139,9 +164,9 @@ extension Ownership {
     (own, self.rules, self.store, stance) = (owner, rules, store, .offering(introducedAt: introducedAt))
     // Others that return to a view from before this offer have left this member out.
     (views, exclusion, lease, hasReportedShortage) = ([], .none, RoleLease(), false)
-    reach = (nil, nil)
-    lapse()
-    takeover = Takeover(isUnderWay: true)
+    (reach, majority, isCutOff) = ((nil, nil), Majority(), false)
+    (generation, takeover) = (generation + 1, Takeover(isUnderWay: true))
+    endAll(asSuperseded: true)
   }
 
   /// Ends all instances, and then the offer.
@@ -154,7 +179,8 @@ extension Ownership {
   /// Ends all instances, since others may have taken over. They start again when the others have confirmed that.
   ///
   /// - Parameter introducedAt: When a lone host knows of the hosts that have started meanwhile.
-  package mutating func lapse(introducedAt: Instant? = nil) {
+  package mutating func lapse(now: Instant, introducedAt: Instant? = nil) {
+    lapsedAt = now
     if isOffering, let introducedAt { stance = .offering(introducedAt: introducedAt) }
     (generation, takeover) = (generation + 1, Takeover(isUnderWay: false))
     endAll(asSuperseded: true)
@@ -199,7 +225,7 @@ extension Ownership {
   /// Whether the present view gives a key to this member, which may still have to wait for it.
   package func isOwner(of key: String) -> Bool { isActive && placement.owner(of: key) == own }
 
-  private var isActive: Bool { isOffering && placement.members.count >= rules.leastMembers && !lease.isLost }
+  private var isActive: Bool { isOffering && (rules.isAdvisory || !lacksQuorum) }
 
   /// Returns the placement at the instant of a question, if no other member can have named itself in place of this one.
   ///
@@ -208,6 +234,7 @@ extension Ownership {
   package mutating func answer(_ question: OwnerQuestion, _ node: borrowing Node, now: Instant)
     throws(OwnerDoubt) -> KeyPlacement?
   {
+    guard question.least > 0 || !isCutOff else { throw .noMajority }
     departures.date(by: records, node, now: now)
     let (key, count): (String, Int) = (question.key, question.count)
     let then: KeyPlacement = departures.placement(at: question.askedAt, present: placement)
@@ -278,24 +305,26 @@ extension Ownership {
     if node.lifecycle != .connected { withdraw(now: now) }
     yieldToOtherStore(now: now)
     departures.follow(placement.members.filter { $0 != own }, records, node, now: now)
-    adoptView(now: now)
+    repeat {
+      adoptView(now: now)
+      guard isOffering, rules.needsMajority, let own, let view = views.last else { continue }
+      majority.follow(records, view: view, own: own.id, isHeard: !lease.isLost, node, now: now)
+    } while followQuorum(now: now)
     if isOffering, takeover.isUnderWay, let view = views.last {
       takeover.follow(records, view: view, node, now: now)
     }
-    for record in news where record.agreed != 0 && !views.contains(record.agreed) {
+    for record in news
+    where record.agreed != 0 && !views.contains(record.agreed) && !majority.isOutdated(record) {
       (earlier, waitsUntil) = (nil, now + rules.handoverTimeout.asNanoseconds)
       end(asSuperseded: true) { _, term in term <= record.ceiling }
     }
-    let isExcluded: Bool = isOffering && records.hasClosedGroup
+    let isExcluded: Bool = isOffering && records.hasClosedGroup(ignoring: majority.isOutdated)
     if isExcluded, earlier != nil {
       endAll(asSuperseded: true)
       waitsUntil = now + rules.handoverTimeout.asNanoseconds
     }
     if now >= waitsUntil { waitsUntil = .never }
-    let limit: Int = RoleRecord.endingLimit(valueLimit: node.configuration.tuples?.valueLimit ?? 0)
-    if endingKeys.count <= limit || waitsUntil == .never {
-      confirmed = (views.last ?? 0, Set(endingKeys.values.prefix(limit)))
-    }
+    let isWaiting: Bool = waitsUntil != .never
     if case .leaving(let until) = stance, tenures.isEmpty || now >= until { endOffer() }
     if case .offering(let at?) = stance, now >= at { stance = .offering(introducedAt: nil) }
     reportShortage()
@@ -308,22 +337,52 @@ extension Ownership {
       departures.didAgree()
       (earlier, agreed, stance) = ([], views.last ?? 0, .offering(introducedAt: nil))
       terms.raise(milliseconds: milliseconds)
+      if rules.needsMajority { majority.start(milliseconds: milliseconds) }
     }
+    confirmView(isWaiting: isWaiting, node)
+    placeServers(now: now)
   }
 
-  /// Ends all instances when too few hosts answer. They start again when the others have confirmed that.
+  /// Announces the present view, once the keys that are still ending fit into the record or the wait is over.
+  private mutating func confirmView(isWaiting: Bool, _ node: borrowing Node) {
+    let roster: Roster? = isOffering && rules.needsMajority ? majority.announcement : nil
+    let room: Int = (node.configuration.tuples?.valueLimit ?? 0) - (roster?.byteCount ?? 0)
+    let limit: Int = RoleRecord.endingLimit(valueLimit: room)
+    guard endingKeys.count <= limit || !isWaiting else { return }
+    confirmed = (views.last ?? 0, Set(endingKeys.values.prefix(limit)), roster)
+  }
+
+  private mutating func placeServers(now: Instant) {
+    let hosts: [KeyOwner] = placement.members.filter {
+      $0 == own ? isServing : records.entries[$0.run]?.record.serves == true
+    }
+    if hosts.isEmpty, !servers.members.isEmpty { servedUntil = now }
+    servers = KeyPlacement(hosts)
+  }
+
   private mutating func renewLease(_ node: borrowing Node, now: Instant) {
-    guard stance != .watching, rules.leastMembers > 1 else { return }
+    guard stance != .watching, rules.hasQuorum else { return }
     let hosts: [MemberID] = calledHosts
     // Below the least number no key runs, and the hosts that are there must be ready for the next one.
-    guard lease.renew(needing: min(rules.leastMembers - 1, hosts.count), of: hosts, node, now: now) else {
-      return
+    let heardAt: Instant =
+      rules.needsMajority
+      ? majorityHeardAt(node, now: now)
+      : node.lastHeard(by: min(rules.leastMembers - 1, hosts.count), of: hosts, now: now)
+    lease.renew(heardAt: heardAt, node, now: now)
+  }
+
+  /// Ends all instances when the quorum is lost. They start again when it returns, and the others have confirmed that.
+  ///
+  /// - Returns: Whether the quorum has returned, which changes the view.
+  private mutating func followQuorum(now: Instant) -> Bool {
+    guard exchange(&isCutOff, with: lease.isLost || !majority.isPresent) != isCutOff else { return false }
+    guard isCutOff else {
+      lapse(now: now)
+      return true
     }
-    guard lease.isLost else { return lapse() }
-    endAll(asSuperseded: true)
-    let limit: Nanoseconds = node.configuration.membership?.absenceLimit ?? 0
-    notices.append(
-      Notice(.hostsUnreachable, name: records.role, amount: .nanoseconds(Int64(clamping: limit))))
+    if !rules.isAdvisory { endAll(asSuperseded: true) }
+    notices.append(Notice(.hostsUnreachable, name: records.role))
+    return false
   }
 
   private mutating func yieldToOtherStore(now: Instant) {
@@ -373,7 +432,7 @@ extension Ownership {
   }
 
   private mutating func endOffer() {
-    (stance, lease) = (.watching, RoleLease())
+    (stance, lease, majority, isCutOff) = (.watching, RoleLease(), Majority(), false)
     guard !tenures.isEmpty else { return }
     var notice: Notice = Notice(.handoverTimedOut, name: records.role, amount: rules.handoverTimeout)
     notice.count = tenures.count
@@ -399,6 +458,7 @@ extension Ownership {
   private var mayTakeOver: Bool {
     guard isActive, exclusion == .none, case .offering(let introducedAt) = stance else { return false }
     return (introducedAt == nil || isRunByOthers) && (waitsUntil == .never || isConfirmed)
+      && (rules.isAdvisory || majority.isConfirmed)
   }
 
   private var isRunByOthers: Bool { records.entries.values.contains { $0.record.agreed != 0 } }

@@ -6,7 +6,7 @@
 
 import GrapevineCore
 
-/// The lease of a host whose role has `leastMembers`.
+/// The lease of a host that needs a quorum.
 struct RoleLease {
   /// Whether it has run out, and has not been renewed since.
   private(set) var isLost: Bool = false
@@ -17,14 +17,15 @@ struct RoleLease {
   /// The looks within one limit for answers that renew a lost lease. Chosen here: four a second.
   private static var looks: Nanoseconds { 12 }
 
-  /// Renews the lease, and returns whether it was lost or regained.
+  /// Renews the lease.
   ///
   /// The first one needs no answer: a new host waits for the confirmations of the others before it starts a key.
-  mutating func renew(needing count: Int, of hosts: [MemberID], _ node: borrowing Node, now: Instant) -> Bool
-  {
+  ///
+  /// - Parameter heardAt: The time since which a quorum has heard from this host.
+  mutating func renew(heardAt: Instant, _ node: borrowing Node, now: Instant) {
     let limit: Nanoseconds = node.configuration.membership?.absenceLimit ?? .max
-    let end: Instant = max(until ?? now + limit, node.lastHeard(by: count, of: hosts, now: now) + limit)
+    let end: Instant = max(until ?? now + limit, heardAt + limit)
     (until, deadline) = (end, now < end ? end : now + limit / Self.looks)
-    return exchange(&isLost, with: now >= end) != isLost
+    isLost = now >= end
   }
 }

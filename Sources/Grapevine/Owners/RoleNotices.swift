@@ -66,14 +66,17 @@ extension Notice.Kind {
     """
   }
 
-  /// This member could not reach a quorum of the hosts of the role `name` for `amount`. It has stopped its
-  /// entities and jobs until `leastMembers` hosts are reachable.
+  /// This member cannot reach a quorum of the hosts of the role `name`: a majority, or `leastMembers` if you
+  /// set it. It has paused its entities and jobs, and `grapevine owner` fails, until enough hosts are
+  /// reachable.
   ///
-  /// Look for a network partition.
+  /// Look for a network partition, and restart hosts that have crashed. If the missing hosts are gone for good,
+  /// run `grapevine forget --failed`, or call `Members.forget(_:)`.
   public static let hostsUnreachable: Notice.Kind = Notice.Kind("hostsUnreachable") { notice in
     """
-    this member could not reach a quorum (leastMembers) of the hosts of \(notice.quotedName) for \
-    \(notice.timeText), and has stopped its instances until it can: look for a network partition
+    this member cannot reach a majority (or leastMembers) of the hosts of \(notice.quotedName), and has paused \
+    the role: look for a network partition, restart crashed hosts, or run 'grapevine forget --failed' if they \
+    are gone for good
     """
   }
 

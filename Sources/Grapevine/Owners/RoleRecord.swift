@@ -21,12 +21,17 @@ package struct RoleRecord: Codable, Equatable {
   /// The number of its question while it cannot reach the store, and of the last question that it has answered; see `StoreWatch`.
   var asks: UInt32?
   var answers: UInt32?
+  /// How its voters differ from the hosts of `view`; left out by a host with a fixed quorum.
+  var roster: Roster?
+  /// True if it serves requests to the role; left out otherwise.
+  var serves: Bool?
 
   /// The beginning of the keys of all roles.
   static let root: [UInt8] = Array("owners/".utf8)
 
-  /// Returns how many ending keys fit into a tuple. CBOR needs 5 bytes for each, and less than 128 for the other fields.
-  static func endingLimit(valueLimit: Int) -> Int { max(0, valueLimit - 128) / 5 }
+  /// Returns how many ending keys fit into a tuple. CBOR needs 5 bytes for each, and less than 136 for the other fields
+  /// without the roster.
+  static func endingLimit(valueLimit: Int) -> Int { max(0, valueLimit - 136) / 5 }
 }
 
 /// The low bits of the hash of a key. Keys with one mark only wait for each other.
@@ -113,9 +118,12 @@ extension RoleRecords {
 
   /// Whether at least half of the hosts, this member counted, announce the view that consists of themselves. They then divide all
   /// keys among themselves, and know nothing of this member's offer. A smaller group is the odd one out, as with a full map.
-  var hasClosedGroup: Bool {
+  ///
+  /// - Parameter isOutdated: Whether a record is from a returning minority, which runs no keys.
+  func hasClosedGroup(ignoring isOutdated: (RoleRecord) -> Bool) -> Bool {
     let offers: [Entry] = offers
-    return Dictionary(grouping: offers, by: \.record.view).contains { view, group in
+    return Dictionary(grouping: offers.filter { !isOutdated($0.record) }, by: \.record.view).contains {
+      view, group in
       2 * group.count > offers.count
         && Self.view(of: group.map { ($0.owner.run, $0.record.generation) }) == view
     }

@@ -4,15 +4,22 @@ import GrapevineCore
 
 /// The quorum and timeouts of a host, which is a member that offers a role.
 public struct RoleRules: Sendable, Equatable {
-  /// The quorum: how many of the role's hosts must be reachable, including this host, for it to run entities
-  /// and jobs.
+  /// A fixed quorum: how many of the role's hosts must be reachable, including this host, for it to run
+  /// entities and jobs. With 1, both sides of a partition continue.
   ///
-  /// To prevent split brain, choose a majority of the largest number of hosts that ever run together. For
-  /// example, with four hosts and a fifth during deploys, use 3. The minority side of a partition then stops
-  /// before the majority takes over.
-  ///
-  /// Default: 1, so both sides of a partition continue.
-  public var leastMembers: Int = 1
+  /// Default: 0, which requires a majority of the current hosts instead of a fixed number. Only one side of a
+  /// partition then continues. If half of the hosts crash at once, the others may pause until those hosts
+  /// return or you forget them.
+  public var leastMembers: Int = 0
+
+  /// Whether the host only reports the lack of a majority, and keeps its keys. An agent runs no instances, and each
+  /// question for an owner names its own quorum.
+  package var isAdvisory: Bool = false
+
+  var needsMajority: Bool { leastMembers == 0 }
+
+  /// Whether the host depends on answers from other hosts.
+  package var hasQuorum: Bool { leastMembers != 1 }
 
   /// How long a key's new owner waits for the other hosts to confirm the handover, and how long an entity or
   /// job may take to stop.
@@ -35,21 +42,21 @@ public struct RoleRules: Sendable, Equatable {
   package static var cancelledTime: Duration { .seconds(1) }
 
   /// Creates rules with a quorum and a handover timeout.
-  public init(leastMembers: Int = 1, handoverTimeout: Duration = .seconds(10)) {
+  public init(leastMembers: Int = 0, handoverTimeout: Duration = .seconds(10)) {
     (self.leastMembers, self.handoverTimeout) = (leastMembers, handoverTimeout)
   }
 
   /// Creates rules that also limit how long an entity may take to start.
-  public init(leastMembers: Int = 1, handoverTimeout: Duration = .seconds(10), startTimeout: Duration) {
+  public init(leastMembers: Int = 0, handoverTimeout: Duration = .seconds(10), startTimeout: Duration) {
     self.init(leastMembers: leastMembers, handoverTimeout: handoverTimeout)
     self.startTimeout = startTimeout
   }
 
   package func validate() throws(ConfigurationError) {
-    guard leastMembers >= 1, min(handoverTimeout, storeTimeout, startTimeout ?? storeTimeout) > .zero else {
+    guard leastMembers >= 0, min(handoverTimeout, storeTimeout, startTimeout ?? storeTimeout) > .zero else {
       throw ConfigurationError(
         description:
-          "leastMembers must be at least 1, and handoverTimeout, startTimeout and storeTimeout greater than 0"
+          "leastMembers must be at least 0, and handoverTimeout, startTimeout and storeTimeout greater than 0"
       )
     }
   }

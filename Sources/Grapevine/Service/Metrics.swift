@@ -51,7 +51,8 @@ extension GossipNode {
       "tuples": driver.node.tupleCount, "slowMembers": slowMembers.count,
       "seals": sealing.seals ? 1 : 0, "acceptsPlain": sealing.acceptsPlain ? 1 : 0,
       "openToNetwork": isOpenToNetwork ? 1 : 0,
-      "cutOff": isCutOff ? 1 : 0, "keptBytes": kept.bytes, "keptSeconds": kept.seconds,
+      "cutOff": isCutOff ? 1 : 0, "pausedRoles": pausedRoles.count, "keptBytes": kept.bytes,
+      "keptSeconds": kept.seconds,
     ]
     var metrics = Metrics()
     metrics.writer.addState(

@@ -77,6 +77,6 @@ struct StorePoll {
     highest = (others + [own]).reduce(0) { max($0, $1.asks ?? 0, $1.answers ?? 0) }
     isAsked = others.contains { $0.asks ?? 0 > own.answers ?? 0 }
     let question: UInt32 = own.asks ?? .max
-    isAnswered = others.count { $0.asks == nil && $0.answers ?? 0 >= question } >= leastMembers
+    isAnswered = others.count { $0.asks == nil && $0.answers ?? 0 >= question } >= max(1, leastMembers)
   }
 }

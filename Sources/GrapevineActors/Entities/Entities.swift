@@ -249,7 +249,7 @@ extension GossipActorSystem {
     let hosts: String = counted(role.placement.members.count, "host")
     throw RemoteCallError(
       .timedOut,
-      "no member has taken the key: \(entity.kind.debugDescription) has \(hosts); compare that with leastMembers, and see their notices"
+      "no member has taken the key: \(entity.kind.debugDescription) has \(hosts); they may lack a quorum, so see their notices"
     )
   }
 

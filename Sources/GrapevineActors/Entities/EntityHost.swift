@@ -113,7 +113,7 @@ final class EntityHost: Sendable {
 
   func endCall(to entity: Entity) {
     state.withLock { state in
-      if rules.leastMembers > 1, let call = IncomingKey.current { state.calls.remove(call) }
+      if rules.hasQuorum, let call = IncomingKey.current { state.calls.remove(call) }
       (entity.calls, entity.idleSweeps) = (entity.calls - 1, 0)
       if entity.isStopping, entity.calls == 0 { end(entity, in: &state) }
     }
@@ -138,7 +138,7 @@ final class EntityHost: Sendable {
   /// Counts the call that the present task runs, and records it so that it can be cancelled when the role is cut off.
   private func countCall(to entity: Entity, in state: inout State) {
     entity.calls += 1
-    if rules.leastMembers > 1, let call = IncomingKey.current { state.calls.insert(call) }
+    if rules.hasQuorum, let call = IncomingKey.current { state.calls.insert(call) }
   }
 }
 

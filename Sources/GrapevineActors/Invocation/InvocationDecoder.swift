@@ -99,7 +99,7 @@ extension GossipActorSystem {
 // Running calls.
 extension GossipActorSystem {
   /// Runs a CALL or a WATCH, and returns its reply.
-  func reply(to message: MessageReader, receivedAt: Instant) async -> MessageWriter {
+  package func reply(to message: MessageReader, receivedAt: Instant) async -> MessageWriter {
     let coder = coder
     let handler = ResultHandler(coder: coder, call: message.call)
     do {

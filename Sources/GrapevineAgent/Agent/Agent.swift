@@ -306,8 +306,10 @@ actor Agent {
   private func tellReadiness(of node: GossipNode) async {
     guard await node.waitUntilReady() else { return }
     handlers.didBecomeReady()
+    var rules: RoleRules = RoleRules()
+    rules.isAdvisory = true
     for name in options.roles {
-      do { try await node.role(name).offer() } catch {
+      do { try await node.role(name).offerOrDefer(rules, store: nil) } catch {
         log.write(.error, "the role \(quoted(name)) is not offered: \(error)")
       }
     }

@@ -53,13 +53,14 @@ extension ControlRequest {
       let problem: TupleError? = await node.clockFailure
       let (health, lifecycle) = (await node.members.localHealth, await status.lifecycle(of: node))
       let (isReady, progress, isCutOff) = (await node.isReady, await node.tupleProgress, await node.isCutOff)
-      let lacksTuples: Bool = await node.lacksTuples
+      let (lacksTuples, paused): (Bool, [String]) = (await node.lacksTuples, await node.pausedRoles)
       try await answer.postEnd { object in
         object.field("member", node.identity.description)
         object.field("lifecycle", "\(lifecycle)")
         object.field("ready", isReady)
         object.field("cutOff", isCutOff)
         if lacksTuples { object.field("lacksTuples", true) }
+        if !paused.isEmpty { object.field("paused", list: paused) }
         object.field(of: progress)
         object.field("localHealth", health)
         if let problem { object.field("problem", "\(problem)") }

@@ -16,6 +16,7 @@ extension ControlRequest {
     ControlRequest(name: "info", usage: "info") { words, answer in
       try Self.check(words, of: "info")
       let problem: TupleError? = await node.clockFailure
+      let paused: [String] = await node.pausedRoles
       let state = await AgentState(node, configuration, status)
       let redis: AgentRedis.Report? = await server?.report
       try await answer.list(state.neighbours) { neighbour, writer in
@@ -24,6 +25,8 @@ extension ControlRequest {
       try await answer.postEnd { object in
         state.write(to: &object)
         if let problem { object.field("problem", "\(problem)") }
+        object.field("pausedRoles", paused.count)
+        if !paused.isEmpty { object.field("paused", list: paused) }
         object.field("unappliedKeys", handlers.unappliedCount)
         object.field("reloads", reloads.succeeded.load(ordering: .acquiring))
         object.field("failedReloads", reloads.failed.load(ordering: .acquiring))

@@ -7,8 +7,8 @@ extension ControlRequest {
   static func owner(_ node: GossipNode) -> ControlRequest {
     let usage: String = "owner KEY COUNT [ROLE [LEAST]]"
     var request: ControlRequest = ControlRequest(name: "owner", usage: usage) { words, answer in
-      let least: Int? = words.count == 4 ? Int(words[3]) ?? 0 : nil
-      guard (2...4).contains(words.count), let count = Int(words[1]), min(count, least ?? 1) > 0 else {
+      let least: Int? = words.count == 4 ? Int(words[3]) ?? -1 : nil
+      guard (2...4).contains(words.count), let count = Int(words[1]), count > 0, least ?? 0 >= 0 else {
         throw ControlFailure("usage: \(usage)")
       }
       guard await node.isReady else {

@@ -1,5 +1,6 @@
 // `grapevine health`: whether a running agent is ready, for probes.
 
+import Grapevine
 import GrapevineConsole
 import GrapevineCore
 
@@ -24,6 +25,7 @@ package enum HealthCommand {
       not ready while it is joining or receiving the cluster's tuples, so allow time for startup, for
       example with HEALTHCHECK --start-period or a startupProbe. A ready agent stays ready until its
       shutdown begins, even if it loses all other members. A rolling deploy should therefore pass --members.
+      The command also lists roles that the agent has paused for lack of a majority, but still succeeds.
       For a liveness probe, use 'grapevine info', which succeeds whenever the agent responds.
       """,
     exitCodes: [
@@ -60,7 +62,12 @@ package enum HealthCommand {
       state += ", \(counted(alive, "member")) alive" + (alive < least ? " of at least \(least)" : "")
     }
     if let problem = line["problem"]?.text { state += "; \(Terminal.printable(problem))" }
-    let text = "\(state); local health \(line["localHealth"]?.count ?? 0)\n"
+    var text: String = "\(state); local health \(line["localHealth"]?.count ?? 0)\n"
+    if case .array(let roles)? = line["paused"] {
+      for role in roles.compactMap(\.text) {
+        text += "\(Terminal.printable("\(Notice(.hostsUnreachable, name: role))"))\n"
+      }
+    }
     let passes: Bool = AgentHealth.fault(in: line) == nil && max(1, alive) >= least
     return (text, passes ? ExitCode.success : ExitCode.failure)
   }

@@ -17,20 +17,20 @@ package enum OwnerCommand {
       Option(
         name: "--least", placeholder: "N", value: .integer(1...16_384, default: 1),
         help:
-          "Require a quorum: fail on the owner unless this many members of the role, including this "
-          + "agent, responded in the last 1.5 s. The command waits a few round trips for ownership "
-          + "changes, and its result applies to the moment of the request. To prevent split brain, choose "
-          + "a majority of the most members that ever run together",
-        defaultText: "no quorum; the agent uses its own member list"),
+          "Require a fixed quorum instead of a majority: fail on the owner unless this many members of the "
+          + "role, including this agent, responded in the last 1.5 s. With 1, each side of a partition has "
+          + "its own owner",
+        defaultText: "a majority of the role's members"),
       .agent, .agentJSON,
     ],
     operands: [Operand(name: "KEY", help: "Any text, such as the name of a job")],
     notes: """
       Keys are distributed evenly among the agents started with --offer ROLE. A key moves only when its
-      owner joins or leaves. Without --least, two agents may both own a key while a membership change
-      spreads, and each side of a partition has its own owner. If an owner is killed, its keys have no
-      owner until the failure is detected. An agent that was paused for over 3 s, or was declared failed,
-      reports no owner for 5 s.
+      owner joins or leaves. The command waits a few round trips for ownership changes, and its result
+      applies to the moment of the request. During a partition, it fails on the minority side. If an owner
+      is killed, its keys have no owner until the failure is detected. An agent that was paused or cut off
+      for over 3 s reports no owner for 5 s. If half of the agents crash at once, the command may fail
+      until they return or you run 'grapevine forget --failed'.
       """,
     exitCodes: [
       (ExitCode.success, "the agent is the owner"),
@@ -43,7 +43,7 @@ package enum OwnerCommand {
       (ExitCode.usage, "invalid command line"),
     ],
     example: """
-      grapevine owner --role db --least 3 backup && ./backup.sh
+      grapevine owner --role db backup && ./backup.sh
       grapevine owner --role cache --count 2 user/7
       """)
 
@@ -53,9 +53,10 @@ package enum OwnerCommand {
   package static func main(_ list: [String]) throws(UsageError) -> Int32 {
     guard let arguments = try table.parse(list) else { return Standard.output(table.help) }
     guard let key = arguments.operands.first else { throw table.failure("KEY is missing") }
-    let least: [String] = arguments.has("--least") ? ["\(arguments.integer("--least"))"] : []
-    let role: [String] = arguments.has("--role") || !least.isEmpty ? [arguments.text("--role")] : []
-    let request: String = ControlLine.line(["owner", key, "\(arguments.integer("--count"))"] + role + least)
+    let least: Int = arguments.has("--least") ? arguments.integer("--least") : 0
+    let request: String = ControlLine.line([
+      "owner", key, "\(arguments.integer("--count"))", arguments.text("--role"), "\(least)",
+    ])
     return DirectCall("owner", arguments).run((request, []), patience: patience) { line, _ in
       guard case .array(let names)? = line["owners"] else { return (nil, ExitCode.failure) }
       let text: String = names.compactMap(\.text).map { Terminal.printable($0) + "\n" }.joined()

@@ -44,6 +44,10 @@ package enum MetricHelp {
       "cut_off",
       "1 if this member is isolated: it has no neighbour, although not all other members left gracefully. Otherwise 0."
     ),
+    (
+      "paused_roles",
+      "Roles that this member has paused because it cannot reach a majority of their hosts, or their fixed quorum."
+    ),
     ("kept_bytes", "Size of the messages retained so that offline members can catch up."),
     (
       "kept_seconds",

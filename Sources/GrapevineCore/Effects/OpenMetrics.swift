@@ -61,7 +61,7 @@ package struct OpenMetrics: Sendable {
     add("members", "gauge", MemberStatus.allCases.map { ("{status=\"\($0)\"}", "\(members($0))") })
     let others: [String] = [
       "localHealth", "neighbours", "tuples", "slowMembers", "cutOff", "keptBytes", "keptSeconds",
-      "unappliedKeys", "seals", "acceptsPlain", "openToNetwork",
+      "unappliedKeys", "pausedRoles", "seals", "acceptsPlain", "openToNetwork",
     ]
     for name in others {
       if let value = number(name) { addGauge([name], value) }

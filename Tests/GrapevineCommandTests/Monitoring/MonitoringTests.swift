@@ -100,6 +100,7 @@ struct MonitoringTests {
       ("grapevine_local_health", "GrapevineAgentSlow", 0, 2),
       ("grapevine_slow_members", "GrapevineMemberSlow", 0, 1),
       ("grapevine_cut_off", "GrapevineAgentCutOff", 0, 1),
+      ("grapevine_paused_roles", "GrapevineRolePaused", 0, 1),
       ("grapevine_unapplied_keys", "GrapevineCommandsFailed", 0, 1),
       ("grapevine_ready", "GrapevineAgentNotReady", 1, 0),
     ])

@@ -78,9 +78,7 @@ struct OwnerQuestionTests {
       try await owner.ask(on: owner.node) { $0.client.roles.lapse(driver: $0.client.driver) }
     }
     #expect(doubt?.description == OwnerDoubt.lapsed.description)
-    func hasLapsed(_ node: isolated GossipNode) -> [Bool] {
-      [askedAt, MonotonicClock.now() + 5_000_000_000].map(node.client.roles.hasLapsed)
-    }
-    #expect(await hasLapsed(owner.node) == [true, false])
+    let instants = [askedAt, MonotonicClock.now() + 5_000_000_000]
+    #expect(owner.role.ownership.withLock { instants.map($0.hasLapsed) } == [true, false])
   }
 }

@@ -1,14 +1,15 @@
-// The calls to this system's actors: each runs in a task of its own.
+// The calls to this node's actors and roles: each runs in a task of its own.
 
-import Grapevine
+import GrapevineCore
+import GrapevineTransport
 
 /// The name of a call at its callee.
-struct IncomingKey: Hashable {
+package struct IncomingKey: Hashable, Sendable {
   let run: MemberID
   let call: UInt64
 
   /// The call that the present task runs.
-  @TaskLocal static var current: IncomingKey?
+  @TaskLocal package static var current: IncomingKey?
 }
 
 /// A call whose task runs.
@@ -29,18 +30,23 @@ extension CallRouter {
     // Known from now on, so that the call is cancelled when its caller's member is gone.
     let caller: Peer = peer(key.run)
     caller.lastCall = max(caller.lastCall, key.call)
-    guard let system else { return refuse(key, RemoteCallError(.unknownActor)) }
+    var message: MessageReader = message
+    let isRequest: Bool = message.kind == .request
+    let handler: RequestHandler? = isRequest ? (try? message.readText()).flatMap(handler(for:)) : nil
+    let system: (any ActorCallee)? = isRequest ? nil : system
     let now: Instant = MonotonicClock.now()
     if !size.isWatch { draining?.wasCalled(now: now) }
+    guard handler != nil || system != nil else { return refuse(key, CallFailure(.unknownActor)) }
     guard draining == nil || size.isWatch || message.kind == .join else {
-      return refuse(key, RemoteCallError(.memberGone, RemoteCallError.leaving))
+      return refuse(key, CallFailure(.memberGone, CallFailure.leaving))
     }
-    guard budgets.incoming.admit(size, of: key.run, system.configuration) else {
-      return refuse(key, RemoteCallError(.overloaded, "at the callee"))
+    guard budgets.incoming.admit(size, of: key.run, configuration) else {
+      return refuse(key, CallFailure(.overloaded, "at the callee"))
     }
-    let task = Task.detached(executorPreference: system.configuration.executor) {
+    let task = Task.detached(executorPreference: configuration.executor) { [message] in
       await IncomingKey.$current.withValue(key) {
-        self.reply(await system.reply(to: message, receivedAt: now), to: key)
+        if let handler { self.reply(await handler.reply(to: message, from: key.run, self.limits), to: key) }
+        if let system { self.reply(await system.reply(to: message, receivedAt: now), to: key) }
       }
     }
     incoming[key] = IncomingCall(task: task, size: size)
@@ -50,7 +56,7 @@ extension CallRouter {
   func complete(_ key: IncomingKey, with reply: Packet) {
     guard let call = incoming.removeValue(forKey: key) else { return }
     budgets.incoming.end(call.size, of: key.run)
-    if reply.head.first == ActorMessageKind.failed.rawValue { budgets.incoming.counters.failed &+= 1 }
+    if reply.head.first == CallMessageKind.failed.rawValue { budgets.incoming.counters.failed &+= 1 }
     if !call.isCancelled { queueReply(reply, to: key) }
   }
 
@@ -62,8 +68,8 @@ extension CallRouter {
     call.task.cancel()
   }
 
-  func refuse(_ key: IncomingKey, _ error: RemoteCallError) {
-    queueReply(MessageWriter(error, call: key.call).packet(limits), to: key)
+  func refuse(_ key: IncomingKey, _ error: CallFailure) {
+    queueReply(MessageWriter(refusal: error, call: key.call).packet(limits), to: key)
   }
 
   /// Queues a reply. A caller that confirms nothing cannot make its queue grow without a bound.

@@ -1,6 +1,7 @@
 // Sending queued messages, and ending the calls of members that are gone.
 
-import Grapevine
+import GrapevineCore
+import GrapevineTransport
 
 // Sending.
 extension CallRouter {
@@ -96,7 +97,7 @@ extension CallRouter {
     case (.call(let number), .tooLarge(let limit)): fail(number, .tooLarge, "more than \(limit) bytes")
     case (.call(let number), _): fail(number, error == .unknownMember ? .memberGone : .notConnected)
     case (.reply(let call, _), .tooLarge(let limit)):
-      refuse(IncomingKey(run: peer.run, call: call), RemoteCallError(.badResult, "more than \(limit) bytes"))
+      refuse(IncomingKey(run: peer.run, call: call), CallFailure(.badResult, "more than \(limit) bytes"))
     case (.reply(let call, _), _):
       totals.messagesDropped &+= 1
       peer.lastLostCall = max(peer.lastLostCall, call)

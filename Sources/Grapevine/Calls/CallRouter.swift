@@ -3,38 +3,42 @@
 // Tasks append commands under a lock and wake the node. Its thread owns all calls, so that one step sends many of them in
 // few datagrams.
 
-import Grapevine
+import GrapevineCore
+import GrapevineTransport
 import Synchronization
 
-/// Carries the calls of a node's actor system in both directions.
-final class CallRouter: ActorHost, @unchecked Sendable {
+/// Carries a node's actor calls and requests to roles, in both directions. Each call runs at most once.
+package final class CallRouter: ActorHost, @unchecked Sendable {
   private enum Command {
     case call(UInt64, OutgoingCall)
     case cancel(UInt64)
     case reply(IncomingKey, Packet)
     case interrupt(Set<IncomingKey>)
-    case statistics(CheckedContinuation<GossipActorSystem.Statistics, Never>)
+    case statistics(CheckedContinuation<CallTotals, Never>)
     case drain(CheckedContinuation<Void, Never>, from: IncomingKey?)
   }
 
   private struct Shared {
     var commands: [Command] = []
-    weak var system: GossipActorSystem?
-    var configuration = GossipActorSystem.Configuration()
+    weak var system: (any ActorCallee)?
+    /// The handlers of the roles that this node serves.
+    var handlers: [ExactKey: RequestHandler] = [:]
+    var hasServed: Bool = false
+    var configuration = CallLimits()
     /// The last counters; set when the node has left.
-    var final: GossipActorSystem.Statistics?
+    var final: CallTotals?
   }
 
   let run: MemberID
-  let limits: HeadLimits
+  package let limits: HeadLimits
   private let wake: @Sendable () -> Void
   private let shared = Mutex(Shared())
   private let lastCall = Atomic<UInt64>(0)
 
   // The node's thread alone uses these, and nothing reenters it.
   @exclusivity(unchecked) private var commands: [Command] = []
-  @exclusivity(unchecked) var configuration = GossipActorSystem.Configuration()
-  @exclusivity(unchecked) var totals = GossipActorSystem.Statistics()
+  @exclusivity(unchecked) var configuration = CallLimits()
+  @exclusivity(unchecked) var totals = CallTotals()
   @exclusivity(unchecked) var budgets: (outgoing: CallBudget, incoming: CallBudget) = (
     CallBudget(), CallBudget()
   )
@@ -57,16 +61,19 @@ final class CallRouter: ActorHost, @unchecked Sendable {
   }
 
   /// The system; nil when the program has released it, and so all of its actors.
-  var system: GossipActorSystem? { shared.withLock { $0.system } }
+  var system: (any ActorCallee)? { shared.withLock { $0.system } }
+
+  /// Whether other members may have found an actor or a served role on this node.
+  var mayBeCalled: Bool { shared.withLock { $0.hasServed } || system?.mayBeCalled == true }
 }
 
 // From any thread.
 extension CallRouter {
   /// Makes `system` the one that runs incoming calls.
-  func attach(_ system: GossipActorSystem) throws(ConfigurationError) {
+  package func attach(_ system: any ActorCallee, limits: CallLimits) throws(ConfigurationError) {
     let former = shared.withLock { shared in
       if let former = shared.system { return Optional(former) }
-      (shared.system, shared.configuration) = (system, system.configuration)
+      (shared.system, shared.configuration) = (system, limits)
       return nil
     }
     guard former == nil else {
@@ -75,10 +82,23 @@ extension CallRouter {
     wake()
   }
 
+  /// Sets or removes the handler of a role.
+  func setHandler(_ handler: RequestHandler?, for role: String) {
+    // The old handler is released outside of the lock.
+    _ = shared.withLock { shared in
+      if handler != nil { shared.hasServed = true }
+      return exchange(&shared.handlers[ExactKey(role)], with: shared.final == nil ? handler : nil)
+    }
+  }
+
+  func handler(for role: String) -> RequestHandler? { shared.withLock { $0.handlers[ExactKey(role)] } }
+
   /// Sends a call, and returns its reply.
   ///
-  /// - Throws: `RemoteCallError` or `CancellationError`.
-  nonisolated(nonsending) func call(_ message: consuming MessageWriter, to run: MemberID, timeout: Duration)
+  /// - Throws: `CallFailure` or `CancellationError`.
+  package nonisolated(nonsending) func call(
+    _ message: consuming MessageWriter, to run: MemberID, timeout: Duration
+  )
     async throws -> MessageReader
   {
     let number = lastCall.add(1, ordering: .relaxed).newValue
@@ -97,7 +117,7 @@ extension CallRouter {
   private func start(_ number: UInt64, _ call: OutgoingCall) {
     guard !Task.isCancelled else { return call.caller.resume(throwing: CancellationError()) }
     guard submit(.call(number, call)) else {
-      return call.caller.resume(throwing: RemoteCallError(.notConnected))
+      return call.caller.resume(throwing: CallFailure(.notConnected))
     }
     // A cancellation since the first check may have been queued before the call.
     if Task.isCancelled { submit(.cancel(number)) }
@@ -106,16 +126,16 @@ extension CallRouter {
   func reply(_ message: MessageWriter, to key: IncomingKey) { submit(.reply(key, message.packet(limits))) }
 
   /// Cancels the tasks of calls. Their callers still get the replies.
-  func interrupt(_ calls: Set<IncomingKey>) { submit(.interrupt(calls)) }
+  package func interrupt(_ calls: Set<IncomingKey>) { submit(.interrupt(calls)) }
 
-  func statistics() async -> GossipActorSystem.Statistics {
+  package func statistics() async -> CallTotals {
     await withCheckedContinuation { continuation in
       guard !submit(.statistics(continuation)) else { return }
-      continuation.resume(returning: shared.withLock { $0.final } ?? .init())
+      continuation.resume(returning: shared.withLock { $0.final } ?? CallTotals())
     }
   }
 
-  func drain() async {
+  package func drain() async {
     async let withdrawn: Void? = system?.removePublishedTuples()
     await withCheckedContinuation { if !submit(.drain($0, from: IncomingKey.current)) { $0.resume() } }
     await withdrawn
@@ -135,36 +155,23 @@ extension CallRouter {
 
 // On the node's thread.
 extension CallRouter {
-  var nextDeadline: Instant {
+  package var nextDeadline: Instant {
     hasNewMessages ? Instant() : min(timeoutAt, memberCheckAt, draining?.checkAt ?? .never)
   }
 
-  private var counters: GossipActorSystem.Statistics {
-    var counters: GossipActorSystem.Statistics = totals
+  private var counters: CallTotals {
+    var counters: CallTotals = totals
     (counters.outgoing, counters.incoming) = (budgets.outgoing.counters, budgets.incoming.counters)
     return counters
   }
 
-  var metrics: [(path: [String], value: UInt64, isCounter: Bool)] {
-    (system?.complete(counters) ?? counters).metrics
+  package var metrics: [(path: [String], value: UInt64, isCounter: Bool)] { system?.metrics(counters) ?? [] }
+
+  package func forEachFill(_ body: (TableFill) -> Void) {
+    system?.forEachFill(watches: max(budgets.outgoing.watches, budgets.incoming.watches), body)
   }
 
-  func forEachFill(_ body: (TableFill) -> Void) {
-    guard let system else { return }
-    let watches: Int = max(budgets.outgoing.watches, budgets.incoming.watches)
-    let limits: GossipActorSystem.Configuration = system.configuration
-    body(
-      TableFill(
-        "entities", used: system.entityKinds.entityCount, of: limits.entityLimit,
-        remedy: "end idle entities with idleAfter, add hosts, or raise entityLimit"))
-    body(
-      TableFill(
-        "publications", used: system.registry.counts.1, of: limits.publicationLimit,
-        remedy: "raise publicationLimit"))
-    body(TableFill("watches", used: watches, of: limits.watchLimit, remedy: "raise watchLimit"))
-  }
-
-  func step(_ node: inout Node, now: Instant) {
+  package func step(_ node: inout Node, now: Instant) {
     shared.withLock { shared in
       swap(&shared.commands, &commands)
       configuration = shared.configuration
@@ -188,7 +195,8 @@ extension CallRouter {
     }
   }
 
-  func receive(_ head: UnsafeRawBufferPointer, body: [UInt8]?, from sender: MemberID, isExpired: Bool) {
+  package func receive(_ head: UnsafeRawBufferPointer, body: [UInt8]?, from sender: MemberID, isExpired: Bool)
+  {
     receive(Packet(head: Array(head), body: body), from: sender, isExpired: isExpired)
   }
 
@@ -200,7 +208,7 @@ extension CallRouter {
     }
     let key = IncomingKey(run: sender, call: message.call)
     switch message.kind {
-    case .call, .callByKey, .join, .watch:
+    case .call, .callByKey, .join, .watch, .request:
       if isExpired { totals.messagesDropped &+= 1 } else { run(message, as: key, size: CallSize(packet)) }
     case .cancel: cancel(key)
     case .lost: giveUpCalls(through: key)
@@ -208,9 +216,9 @@ extension CallRouter {
     }
   }
 
-  func membersDidChange() { memberCheckAt = Instant() }
+  package func membersDidChange() { memberCheckAt = Instant() }
 
-  func finish() {
+  package func finish() {
     for number in outgoing.keys { fail(number, .notConnected) }
     for key in incoming.keys { cancel(key) }
     (peers, busyPeers) = ([:], [])
@@ -220,14 +228,13 @@ extension CallRouter {
     }
     rest.forEach(reject)
     draining?.finish()
-    guard let system else { return }
-    system.registry.withdrawAll()
-    system.entityKinds.finish()
+    _ = shared.withLock { exchange(&$0.handlers, with: [:]) }
+    system?.finish()
   }
 
   private func reject(_ command: Command) {
     switch command {
-    case .call(_, let call): call.caller.resume(throwing: RemoteCallError(.notConnected))
+    case .call(_, let call): call.caller.resume(throwing: CallFailure(.notConnected))
     case .statistics(let continuation): continuation.resume(returning: counters)
     case .drain(let waiter, _): waiter.resume()
     case .cancel, .reply, .interrupt: break

@@ -1,6 +1,7 @@
-// One run of a member that this system exchanges calls with, and the messages that wait for it.
+// One run of a member that this node exchanges calls with, and the messages that wait for it.
 
-import Grapevine
+import GrapevineCore
+import GrapevineTransport
 
 /// A message that the node has not accepted yet.
 enum QueuedMessage {

@@ -1,6 +1,7 @@
 // The limits of the calls in one direction, and each member's share of them.
 
-import Grapevine
+import GrapevineCore
+import GrapevineTransport
 
 /// Counts the calls and watches in progress. Once a limit is reached, a member with less than an equal share of it may still
 /// fill that share. So the total stays below the limit times 1 + ln n, for n members.
@@ -12,11 +13,10 @@ struct CallBudget {
 
   private var loads: [MemberID: Load] = [:]
   private(set) var watches: Int = 0
-  var counters: GossipActorSystem.CallCounters = GossipActorSystem.CallCounters()
+  var counters: CallCounts = CallCounts()
 
   /// Counts a new call or watch, and returns whether it is within the limits.
-  mutating func admit(_ packet: CallSize, of run: MemberID, _ limits: GossipActorSystem.Configuration) -> Bool
-  {
+  mutating func admit(_ packet: CallSize, of run: MemberID, _ limits: CallLimits) -> Bool {
     guard packet.isWatch ? watches < limits.watchLimit : hasRoom(for: packet.bytes, of: run, limits) else {
       counters.refused &+= 1
       return false
@@ -26,7 +26,7 @@ struct CallBudget {
     return true
   }
 
-  private func hasRoom(for bytes: Int, of run: MemberID, _ limits: GossipActorSystem.Configuration) -> Bool {
+  private func hasRoom(for bytes: Int, of run: MemberID, _ limits: CallLimits) -> Bool {
     let (hasCalls, hasBytes): (Bool, Bool) = (
       counters.pending - watches < limits.callLimit, counters.pendingBytes + bytes <= limits.byteLimit
     )
@@ -67,6 +67,6 @@ struct CallSize {
   let bytes: Int
 
   init(_ packet: Packet) {
-    (isWatch, bytes) = (packet.head.first == ActorMessageKind.watch.rawValue, packet.byteCount)
+    (isWatch, bytes) = (packet.head.first == CallMessageKind.watch.rawValue, packet.byteCount)
   }
 }

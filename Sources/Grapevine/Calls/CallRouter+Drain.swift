@@ -1,8 +1,9 @@
 // Leaving without losing calls: new ones are refused as not run, and running ones finish.
 
-import Grapevine
+import GrapevineCore
+import GrapevineTransport
 
-/// The state of a system whose node is leaving.
+/// The state of a router whose node is leaving.
 struct Drain {
   private var waiters: [CheckedContinuation<Void, Never>] = []
   /// The calls that wait for the drain themselves.
@@ -38,7 +39,7 @@ extension CallRouter {
 
   func beginDrain(_ waiter: CheckedContinuation<Void, Never>, from call: IncomingKey?, _ node: borrowing Node)
   {
-    let isKnown: Bool = budgets.incoming.counters.started > 0 || system?.mayBeCalled == true
+    let isKnown: Bool = budgets.incoming.counters.started > 0 || mayBeCalled
     let linger: Nanoseconds =
       isKnown && node.neighbourCount > 0 ? Self.linger + 2 * (node.roundTrips.values.max() ?? 0) : 0
     draining =
@@ -54,16 +55,5 @@ extension CallRouter {
       now < quietAt || incoming.contains { !$1.size.isWatch && !$1.isCancelled && !leavers.contains($0) }
     for peer in peers.values where !isBusy { isBusy = peer.isBusy || node.hasUnconfirmedDirect(to: peer.run) }
     if isBusy, now < until { draining?.checkAt = now + Self.drainStep } else { draining?.finish() }
-  }
-}
-
-extension GossipActorSystem {
-  /// Whether other members can find actors of this system.
-  fileprivate var mayBeCalled: Bool { registry.counts.publications > 0 || entityKinds.hasHosts }
-
-  /// Takes the actors off the listings. They stay alive for the calls that run.
-  func removePublishedTuples() async {
-    // A removal fails only when the node has left, which removes the tuples too.
-    for key in registry.publishedKeys { _ = try? await node.tuples.remove(key, acknowledged: .taken) }
   }
 }

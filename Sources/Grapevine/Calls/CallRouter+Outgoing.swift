@@ -1,6 +1,7 @@
-// The calls that this system makes, from their start to their reply, failure or cancellation.
+// The calls that this node makes, from their start to their reply, failure or cancellation.
 
-import Grapevine
+import GrapevineCore
+import GrapevineTransport
 
 /// A call that waits for its reply.
 struct OutgoingCall {
@@ -26,10 +27,10 @@ extension CallRouter {
   /// Queues a call, or refuses it beyond the limits.
   func accept(_ call: OutgoingCall, as number: UInt64) {
     guard !peer(call.run).isLeaving || !call.needsStayingCallee else {
-      return call.caller.resume(throwing: RemoteCallError(.memberGone, RemoteCallError.leaving))
+      return call.caller.resume(throwing: CallFailure(.memberGone, CallFailure.leaving))
     }
     guard budgets.outgoing.admit(CallSize(call.packet), of: call.run, configuration) else {
-      return call.caller.resume(throwing: RemoteCallError(.overloaded, "at the caller"))
+      return call.caller.resume(throwing: CallFailure(.overloaded, "at the caller"))
     }
     outgoing[number] = call
     timeoutAt = min(timeoutAt, call.deadline ?? Instant())
@@ -48,23 +49,23 @@ extension CallRouter {
   private func withholdCalls(from peer: Peer) {
     guard !exchange(&peer.isLeaving, with: true) else { return }
     for (number, call) in outgoing where call.run == peer.run && call.needsStayingCallee {
-      fail(number, .memberGone, RemoteCallError.leaving)
+      fail(number, .memberGone, CallFailure.leaving)
     }
   }
 
   /// Ends a call with an error.
-  func fail(_ number: UInt64, _ reason: RemoteCallError.Reason, _ detail: String = "") {
+  func fail(_ number: UInt64, _ reason: CallFailure.Reason, _ detail: String = "") {
     guard let call = remove(number) else { return }
     budgets.outgoing.counters.failed &+= 1
-    call.caller.resume(throwing: RemoteCallError(reason, detail, wasSent: call.isSent))
+    call.caller.resume(throwing: CallFailure(reason, detail, wasSent: call.isSent))
   }
 
-  func messageDidFail(_ token: UInt64, _ failure: DirectFailure) {
+  package func messageDidFail(_ token: UInt64, _ failure: DirectFailure) {
     guard let (number, call) = outgoing.first(where: { $0.value.token == token }) else { return }
     guard failure == .timedOut else { return fail(number, .memberGone) }
     // The callee may have received the call although no confirmation arrived.
     sendCancel(number, to: call.run)
-    fail(number, .timedOut, RemoteCallError.unconfirmed)
+    fail(number, .timedOut, CallFailure.unconfirmed)
   }
 
   /// Ends a call whose task is cancelled.
@@ -87,7 +88,7 @@ extension CallRouter {
   func timeOutCalls(_ node: inout Node, now: Instant) {
     for (number, call) in outgoing.filter({ $0.value.deadline ?? now <= now }) {
       stopCallee(of: number, &node)
-      fail(number, .timedOut, call.deadline == nil ? RemoteCallError.lost : "")
+      fail(number, .timedOut, call.deadline == nil ? CallFailure.lost : "")
     }
     timeoutAt = max(now + Self.timeoutStep, outgoing.values.lazy.compactMap(\.deadline).min() ?? .never)
   }

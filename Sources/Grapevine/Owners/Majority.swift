@@ -1,0 +1,106 @@
+// Whether a host is on the majority side of its role.
+//
+// The voters are the hosts on which the majority last agreed. A host that withdraws, leaves or is forgotten stops counting. A host
+// that fails keeps counting until a majority of the others agrees on a roster without it, and a new host counts for its side
+// only after a majority has admitted it. A side continues with more than half of the voters, or with exactly half including
+// the lowest id, as in Akka's keep-majority strategy.
+
+import GrapevineCore
+
+/// Keeps one host's roster up to date with the records of the other hosts.
+struct Majority {
+  private var roster: Roster = Roster()
+  /// The hosts of the current view, including this host.
+  private var hosts: Set<StableID> = []
+  /// When each voter that has stopped hosting is removed from the roster.
+  private var removals: [StableID: Instant] = [:]
+  /// The voters that the member list has contained. A new host may inherit voters that it has never heard of.
+  private var listed: Set<StableID> = []
+  /// Whether the hosts of the current view are a majority.
+  private(set) var isPresent: Bool = true
+  /// Whether a majority has announced the current view.
+  private(set) var isConfirmed: Bool = true
+
+  /// The roster as this host's record contains it.
+  var announcement: Roster { roster.toggling(hosts) }
+
+  /// Returns whether a record comes from a host that has missed a change of the roster, such as a returning minority.
+  func isOutdated(_ record: RoleRecord) -> Bool { record.roster.map { $0.epoch < roster.epoch } ?? false }
+
+  /// Returns the time since which a majority has heard from this host, according to the roll call.
+  func heardAt(_ own: StableID, among members: [KeyOwner], _ node: borrowing Node, now: Instant) -> Instant {
+    var answers: [(id: StableID, at: Instant)] = [(own, now)]
+    for host in members where host.id != own {
+      answers.append((host.id, node.lastHeard(by: 1, of: [host.run], now: now)))
+    }
+    answers.sort { $0.at > $1.at }
+    // A binary search for the first answer that completes a majority.
+    var (low, high): (Int, Int) = (0, answers.count)
+    while low < high {
+      let middle: Int = (low + high) / 2
+      if roster.isMajority(Set(answers[...middle].map(\.id))) { high = middle } else { low = middle + 1 }
+    }
+    return low < answers.count ? answers[low].at : Instant()
+  }
+
+  /// Merges the rosters of the hosts that announce the same view, and moves the roster towards that view.
+  ///
+  /// - Parameter isHeard: Whether a majority has answered the roll call in time.
+  mutating func follow(
+    _ records: RoleRecords, view: UInt64, own: StableID, isHeard: Bool, _ node: borrowing Node, now: Instant
+  ) {
+    let offers: [RoleRecords.Entry] = records.offers
+    hosts = Set(offers.map(\.owner.id) + [own])
+    let confirmers: [(id: StableID, roster: Roster?)] = offers.filter { $0.record.view == view }
+      .map { ($0.owner.id, $0.record.roster?.toggling(hosts)) }
+    for case (_, let other?) in confirmers { roster.merge(other) }
+    if roster.epoch == 0 { roster.presume(Set(offers.filter { $0.record.agreed != 0 }.map(\.owner.id))) }
+    removeDeparted(records, isRunning: isHeard && isPresent, node, now: now)
+    // A role's only host has failed before it noticed its replacement. Nobody is left who could admit the new host.
+    if roster.epoch == 0, roster.possible.count == 1, roster.possible.isDisjoint(with: hosts) {
+      roster = Roster()
+    }
+    isPresent = roster.isMajority(hosts)
+    if roster.epoch > 0, isPresent, isHeard {
+      roster.propose(hosts)
+      // A host with a fixed quorum has no roster, so its view counts as its proposal.
+      let proposers: [StableID] = confirmers.filter {
+        $0.roster.map { $0.epoch == roster.epoch && $0.hasProposed(hosts) } ?? true
+      }.map(\.id)
+      if roster.isMajority(Set(proposers + [own])) { roster.commit(hosts) }
+    }
+    isConfirmed = roster.isMajority(Set(confirmers.map(\.id) + [own]))
+  }
+
+  /// Starts the role's first roster, unless this host has one.
+  ///
+  /// - Parameter milliseconds: The time of day. As the epoch, it ranks this roster above those of hosts that have crashed.
+  mutating func start(milliseconds: UInt64) {
+    if roster.epoch == 0, isConfirmed { roster.commit(hosts, earliest: milliseconds) }
+  }
+
+  /// Removes the voters that have withdrawn, left or been forgotten, or that have restarted without offering the role.
+  ///
+  /// When a partition heals, a paused host may learn that the old voters have left before it reads the records of their
+  /// replacements. It therefore waits before it removes them.
+  private mutating func removeDeparted(
+    _ records: RoleRecords, isRunning: Bool, _ node: borrowing Node, now: Instant
+  ) {
+    let later: Instant = now + 3 * (node.configuration.membership?.absenceLimit ?? 0)
+    let before: [StableID: Instant] = exchange(&removals, with: [:])
+    listed = listed.intersection(roster.possible).union(hosts)
+    for id in roster.possible.subtracting(hosts) {
+      let member: Member? = node.formerMember(id)
+      let hasDeparted: Bool =
+        member.map {
+          $0.status == .left || records.withdrawal(of: KeyOwner(id: id, run: $0.run), in: node) != nil
+        }
+        ?? listed.contains(id)
+      if member != nil { listed.insert(id) }
+      guard hasDeparted || member?.isLiving == true else { continue }
+      let at: Instant = min(before[id] ?? .never, hasDeparted && isRunning ? now : later)
+      removals[id] = at
+      if now >= at { roster.remove(id) }
+    }
+  }
+}
