@@ -120,7 +120,7 @@ class HealZone(Step):
     title = "the third returns"
 
     def perform(self) -> None:
-        self.ledger.expected_warnings.append("other members have declared this member failed")
+        self.ledger.expected_warnings.append("another member had declared this member failed")
         self.fleet.heal()
         self.wait_for_agreement(self.fleet.members)
 

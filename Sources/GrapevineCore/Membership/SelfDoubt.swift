@@ -114,11 +114,12 @@ extension Notice.Kind {
   /// Another member declared this member failed, and may have taken over its entities and jobs. This member
   /// announces automatically that it is alive.
   ///
-  /// Look for a pause of this process, or a network partition.
+  /// This needs no action if the other member has just returned from a partition, because an isolated member
+  /// declares all others failed. Otherwise, look for a pause of this process, or a network partition.
   public static let declaredFailed: Notice.Kind = Notice.Kind("declaredFailed") { _ in
     """
-    other members have declared this member failed, and may have taken over its work: look for a process \
-    pause or a network partition
+    another member had declared this member failed: this needs no action if that member has just returned \
+    from a partition; otherwise look for a process pause or a network partition
     """
   }
 }
