@@ -12,6 +12,7 @@ struct DirectArrival {
       kind: header.purpose == .answer ? .answer : .message, isTagged: header.isTagged, sender: StableID(id),
       run: MemberID(run), call: header.call, isForActors: header.purpose == .actor, offset: 0, length: 0)
     (record.isExpired, record.isTruncated) = (header.isExpired, header.isTruncated)
+    record.isFailure = header.isFailure
     guard header.purpose == .question else { return }
     record.kind = .question
     question = Question(

@@ -62,7 +62,7 @@ extension DirectMessages {
     }
     for slot in 0..<slotsUsed where outgoing[slot].token != 0 {
       let place = Int(outgoing[slot].conversation)
-      if outgoing[slot].isDue(now: now) {
+      if outgoing[slot].isDue(now: now), !isOwn(slot) {
         guard conversations[place].path.maySend(now: now) else {
           conversations[place].isBlocked = true
           dueAt = min(dueAt, min(conversations[place].path.resumesAt, outgoing[slot].deadline))
@@ -161,15 +161,20 @@ extension DirectMessages {
     outgoing[slot].nextAt = min(now + max(wait, conversations[place].path.timeout), message.deadline)
   }
 
-  func writeMessage(_ slot: Int, oldest: UInt64, to writer: inout Writer, now: Instant) {
-    let message = outgoing[slot]
+  func header(of message: Outgoing, oldest: UInt64, now: Instant) -> SayHeader {
     let milliseconds = message.answerBy.since(now) / 1_000_000
     var header = SayHeader(
       number: message.number, behind: message.number &- oldest, purpose: message.purpose,
       isTagged: message.isTagged, call: message.call,
       lifetime: min(max(1, milliseconds), SayHeader.lifetimeLimit))
     (header.isLong, header.isTruncated) = (message.isLong, message.isTruncated)
-    header.write(to: &writer)
+    header.isFailure = message.isFailure
+    return header
+  }
+
+  func writeMessage(_ slot: Int, oldest: UInt64, to writer: inout Writer, now: Instant) {
+    let message = outgoing[slot]
+    header(of: message, oldest: oldest, now: now).write(to: &writer)
     writer.writeVariable(UInt64(message.length))
     writer.write(UnsafeRawBufferPointer(rebasing: payload(slot)[..<Int(message.length)]))
   }

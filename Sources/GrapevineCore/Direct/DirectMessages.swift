@@ -14,6 +14,8 @@ struct Outgoing: BitwiseCopyable {
   var isLong = false
   /// Whether the payload is only the beginning of an answer.
   var isTruncated: Bool = false
+  /// Whether the payload is the reason why a question has no answer.
+  var isFailure: Bool = false
   /// Whether the application wants its outcome.
   var isReported = false
   /// Whether it was broadcast, too.
@@ -161,6 +163,7 @@ extension DirectMessages {
     var isTagged = false
     var isLong = false
     var isTruncated: Bool = false
+    var isFailure: Bool = false
     var isReported = false
     var call: UInt64 = 0
     var answerBy = Instant.never
@@ -198,7 +201,7 @@ extension DirectMessages {
     message.purpose = draft.purpose
     message.isTagged = draft.isTagged
     (message.isLong, message.isTruncated) = (draft.isLong, draft.isTruncated)
-    message.isReported = draft.isReported
+    (message.isFailure, message.isReported) = (draft.isFailure, draft.isReported)
     message.call = draft.call
     message.answerBy = draft.answerBy
     message.length = UInt16(truncatingIfNeeded: payload.count)
@@ -263,7 +266,7 @@ extension DirectMessages {
 
 // Time.
 extension DirectMessages {
-  /// Fails messages that have timed out, or whose receiver is gone.
+  /// Fails messages that have timed out or whose receiver is gone, and delivers those to this node.
   mutating func advance(
     _ members: borrowing MemberTable, now: Instant, counters: inout Counters, into effects: inout Effects
   ) {
@@ -278,6 +281,8 @@ extension DirectMessages {
       let message = outgoing[slot]
       if now >= message.nextAt, let failure = failure(of: message, members, now: now) {
         giveUp(slot, failure, counters: &counters, into: &effects)
+      } else if now >= message.nextAt, isOwn(slot) {
+        deliverOwn(slot, now: now, counters: &counters, into: &effects)
       } else {
         if now >= message.nextAt, needsLetter(message) { areLettersDue = true }
         dueAt = min(dueAt, message.nextAt)

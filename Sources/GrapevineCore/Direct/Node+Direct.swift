@@ -6,7 +6,7 @@ public enum Audience: Sendable, Equatable {
   case all
   /// Every other member whose tag `key` has this value.
   case tagged(key: String, value: String)
-  /// The members with these ids.
+  /// The members with these ids, which may include this member.
   case members([StableID])
 
   /// Returns an audience that consists of one member.
@@ -38,7 +38,7 @@ extension Node {
     var draft = DirectMessages.Draft()
     draft.isTagged = isTagged
     draft.isReported = true
-    return try direct.say(payload, as: draft, to: try livingMember(id), now: now)
+    return try direct.say(payload, as: draft, to: try recipient(id), now: now)
   }
 
   /// Sends a question to members; their answers are delivered as `DirectKind.answer`.
@@ -50,17 +50,18 @@ extension Node {
   /// - Parameters:
   ///   - payload: Up to `TransferRules.limit` bytes; copied.
   ///   - lifetime: The timeout for answers, from a millisecond to a day.
+  ///   - acceptsFailures: Whether the caller distinguishes records with `isFailure` from answers.
   /// - Throws: `DirectError`; nothing changed. With `unknownMember` one of the members named is not known, or gone. With
   ///   `tooLarge` there are more of them than `DirectRules.outgoing`, or the payload is too long.
   package mutating func ask(
     _ payload: UnsafeRawBufferPointer, _ audience: Audience, isTagged: Bool = false, lifetime: Duration,
-    now: Instant
+    acceptsFailures: Bool = false, now: Instant
   ) throws(DirectError) -> AskedQuestion {
     try checkDirect()
     guard direct.calls.canAsk(now: now) else { throw .wouldBlock }
     let milliseconds = min(max(1, lifetime.asNanoseconds / 1_000_000), SayHeader.lifetimeLimit)
-    let asking = Asking(
-      call: direct.calls.nextCall(), isTagged: isTagged, milliseconds: milliseconds, now: now)
+    let call: UInt64 = direct.calls.nextCall() | (acceptsFailures ? SayHeader.acceptsFailures : 0)
+    let asking = Asking(call: call, isTagged: isTagged, milliseconds: milliseconds, now: now)
     let isNamed = if case .members = audience { true } else { false }
     let limit = isNamed ? configuration.directLimit : configuration.questionLimit
     let expected =
@@ -119,18 +120,10 @@ extension Node {
     _ question: UInt64, with payload: UnsafeRawBufferPointer, isTagged: Bool, truncation: AnswerTruncation,
     now: Instant
   ) throws(DirectError) -> UInt64 {
-    try checkDirect()
-    guard let open = direct.calls.question(question, now: now) else { throw .notOpen }
-    let asker = try livingMember(StableID(open.asker))
-    guard asker.run == open.run else { throw .unknownMember }
-    var draft = DirectMessages.Draft()
-    draft.purpose = .answer
+    let (open, asker): (Question, MemberEntry) = try openQuestion(question, now: now)
+    var draft: DirectMessages.Draft = replyDraft(to: open)
     draft.isTagged = isTagged
     draft.isReported = true
-    draft.call = open.call
-    if open.spread > 0 {
-      draft.delay = UInt64(direct.generator.below(Int(clamping: open.spread)))
-    }
     draft.isTruncated = truncation.isTruncated
     if truncation.allowsFallback {
       // The waits between attempts double, so the attempt after a third of the time is still early enough.
@@ -143,7 +136,8 @@ extension Node {
 
   /// Returns whether the asker of a question still waits for the answer, as far as this node knows.
   package func isAwaited(_ question: UInt64, now: Instant) -> Bool {
-    direct.calls.question(question, now: now).flatMap { membership.table.place(ofRun: $0.run) } != nil
+    guard let open = direct.calls.question(question, now: now) else { return false }
+    return open.run == identity.value || membership.table.place(ofRun: open.run) != nil
   }
 
   /// Counts the members that have a message of this node, along the tree on which the request for it travels.
@@ -214,6 +208,11 @@ extension Node {
     return member(at: place)
   }
 
+  /// Returns a living member, which may be this node.
+  func recipient(_ id: StableID) throws(DirectError) -> MemberEntry {
+    id.value == membership.own.id ? member(at: MemberTable.own) : try livingMember(id)
+  }
+
   /// Returns a member, with the address to send to.
   private func member(at place: Int) -> MemberEntry {
     var member = membership.table[place]
@@ -255,7 +254,7 @@ extension Node {
     var members: [MemberEntry] = []
     let ids = Set(ids)
     guard ids.count <= direct.outgoing.count else { throw .tooLarge(limit: direct.outgoing.count) }
-    for id in ids.sorted() { members.append(try livingMember(id)) }
+    for id in ids.sorted() { members.append(try recipient(id)) }
     guard members.count <= direct.freeSlots else { throw .wouldBlock }
     var draft = DirectMessages.Draft()
     draft.purpose = .question

@@ -26,6 +26,8 @@ public struct DirectBuffer: ~Copyable {
     public var call: UInt64
     /// Whether it is an answer of which the sender, an agent, has sent only the beginning.
     public var isTruncated: Bool = false
+    /// Whether it is no answer, but the reason why the sender has none; see `Node.fail`.
+    package var isFailure: Bool = false
     /// Whether it is a question of an agent to agents.
     package var isInquiry = false
     /// Whether it is a message between actor systems.

@@ -32,7 +32,7 @@ extension DirectError: CustomStringConvertible {
     case .notConnected: notConnectedText
     case .disabled:
       "direct messages or the member list are disabled: enable both in the node's configuration"
-    case .unknownMember: "no other living member has this id"
+    case .unknownMember: "no living member has this id"
     case .notOpen: "the request was already answered, or has timed out: ask with a longer timeout"
     }
   }

@@ -165,6 +165,11 @@ struct MemberTable: ~Copyable {
     (1..<max(1, placesUsed)).count { entries[$0].isLiving && isMeant(tags($0)) }
   }
 
+  /// Calls `body` with each other living member and its tags.
+  func forEachLivingOther(_ body: (MemberEntry, UnsafeRawBufferPointer) -> Void) {
+    for place in 1..<max(1, placesUsed) where entries[place].isLiving { body(entries[place], tags(place)) }
+  }
+
   /// Updates an entry, except its id.
   mutating func update(_ place: Int, _ change: (inout MemberEntry) -> Void) {
     changes &+= 1

@@ -7,7 +7,7 @@
 //
 //   SAY        number(v)  behind(v)  flags(1)  [call(v)]  [lifetime(v)]  length(v)  payload
 //              flags: 0x0f the kind, 0x10 the payload begins with a tag, 0x20 it is an offer (LongDirectMessages.swift),
-//              0x40 it is a truncated answer
+//              0x40 it is a truncated answer, 0x80 it is the reason why there is no answer
 //              kind: 0 a message; 1 a question, with call and lifetime; 2 an answer, with call; 3 a count, with call;
 //              4 the confirmation of a long message, with call; 5 a message between actor systems
 //   HEARD      floor(v)  mask(8)
@@ -82,6 +82,8 @@ struct SayHeader {
   var isLong = false
   /// Whether the payload is only the beginning of an answer.
   var isTruncated: Bool = false
+  /// Whether the payload is the reason why a question has no answer.
+  var isFailure: Bool = false
   /// Whether it came in a letter that its sender has given up. This is not on the wire.
   var isExpired: Bool = false
   /// Which question or receipt it is about; 0 for a message.
@@ -95,6 +97,9 @@ struct SayHeader {
   static let lifetimeLimit: UInt64 = 86_400_000
   /// The bit that every question's `call` has. Without it, 0.9.0 would not mark a truncated answer.
   static var detectsTruncation: UInt64 { 1 << 32 }
+  /// The bit of a question's `call` that permits a failure instead of an answer. Release 0.9.0 never sets it, and
+  /// would drop the rest of a frame at a failure.
+  static var acceptsFailures: UInt64 { 1 << 33 }
 
   init(number: UInt64, behind: UInt64, purpose: DirectPurpose, isTagged: Bool, call: UInt64, lifetime: UInt64)
   {
@@ -110,13 +115,15 @@ struct SayHeader {
     number = try cursor.readVariable(in: 1...UInt64.max / 2)
     behind = try cursor.readVariable(in: 0...min(number - 1, UInt64(Conversation.width) - 1))
     let flags = try cursor.read(UInt8.self)
-    guard let purpose = DirectPurpose(rawValue: flags & 0x0f), flags & 0x80 == 0 else { throw .unknownKind }
+    guard let purpose = DirectPurpose(rawValue: flags & 0x0f) else { throw .unknownKind }
     self.purpose = purpose
     isTagged = flags & 0x10 != 0
     isLong = flags & 0x20 != 0
     isTruncated = flags & 0x40 != 0
     guard !isLong || purpose.isDelivered, !isTruncated || purpose == .answer else { throw .unknownKind }
     if purpose.hasCall { call = try cursor.readVariable(in: 1...UInt64.max) }
+    isFailure = flags & 0x80 != 0
+    guard !isFailure || flags == 0x82 && call & Self.acceptsFailures != 0 else { throw .unknownKind }
     if purpose == .question { lifetime = try cursor.readVariable(in: 1...Self.lifetimeLimit) }
   }
 
@@ -124,7 +131,8 @@ struct SayHeader {
     writer.write(MessageKind.say)
     writer.writeVariable(number)
     writer.writeVariable(behind)
-    writer.write(purpose.rawValue | (isTagged ? 0x10 : 0) | (isLong ? 0x20 : 0) | (isTruncated ? 0x40 : 0))
+    let form: UInt8 = (isTagged ? 0x10 : 0) | (isLong ? 0x20 : 0) | (isTruncated ? 0x40 : 0)
+    writer.write(purpose.rawValue | form | (isFailure ? 0x80 : 0))
     if purpose.hasCall { writer.writeVariable(call) }
     if purpose == .question { writer.writeVariable(lifetime) }
   }

@@ -35,6 +35,21 @@ struct DirectVectorTests {
     payload.withUnsafeBytes { writer.write($0) }
   }
 
+  private func failure() -> [UInt8] {
+    var header = SayHeader(
+      number: 7, behind: 0, purpose: .answer, isTagged: false, call: 0x3_0000_0005, lifetime: 0)
+    header.isFailure = true
+    let bytes: [UInt8] = frame { header.write(to: &$0) }
+    return bytes.dropFirst(Frame.memberHeader) + [2] + Array("no".utf8)
+  }
+
+  @Test func `a failure is read as the document shows`() throws {
+    let bytes: [UInt8] = Array(try #require(Self.documented["failure"]).dropFirst())
+    var cursor = Cursor(bytes.rawSpan)
+    let header: SayHeader = try SayHeader(from: &cursor)
+    #expect(header.isFailure && header.purpose == .answer && header.call == 0x3_0000_0005)
+  }
+
   @Test("written messages match the document")
   func written() {
     let report = CountReport(origin: Self.third, call: 2, version: 4, count: 17)
@@ -56,6 +71,7 @@ struct DirectVectorTests {
         writer.writeVariable(298)
         writer.write(UInt64(2))
       },
+      "failure": failure(),
       "count": word(MessageKind.count),
       "counted": word(MessageKind.counted),
     ]
@@ -111,6 +127,7 @@ struct DirectVectorTests {
     arguments: [
       [0, 0, 0], [1, 1, 0], [100, 64, 0], [5, 0, 6], [5, 0, 0x40], [5, 0, 0x23, 1], [5, 0, 0x24, 1],
       [5, 0, 1, 0, 1], [5, 0, 1, 5, 0], [5, 0, 0x41, 5, 1], [5, 0, 0x82, 5],
+      [5, 0, 0x82, 0x85, 0x80, 0x80, 0x80, 0x10], [5, 0, 0xa2, 0x85, 0x80, 0x80, 0x80, 0x30],
     ] as [[UInt8]])
   func refused(bytes: [UInt8]) {
     #expect(throws: DecodeError.self) {
