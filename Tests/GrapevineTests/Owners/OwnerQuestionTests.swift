@@ -1,5 +1,6 @@
 // The question of `grapevine owner --least`, on real nodes.
 
+import Synchronization
 import TestSupport
 import Testing
 
