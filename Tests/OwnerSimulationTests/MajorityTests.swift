@@ -63,6 +63,8 @@ struct MajorityTests {
     )
     let before = terms(of: winners)
     detect(in: world)
+    // After a minute, each side removes the other side's records.
+    if seed % 4 == 0 { world.run(75_000) }
     #expect(world.isSettled && losers.allSatisfy { $0.instances.isEmpty && $0.ownership.lacksQuorum })
     #expect(losers.allSatisfy { $0.notices == [.hostsUnreachable] })
     heal(world)

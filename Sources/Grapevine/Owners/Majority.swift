@@ -50,12 +50,12 @@ struct Majority {
     _ records: RoleRecords, view: UInt64, own: StableID, isHeard: Bool, _ node: borrowing Node, now: Instant
   ) {
     let offers: [RoleRecords.Entry] = records.offers
-    hosts = Set(offers.map(\.owner.id) + [own])
+    let former: Set<StableID> = exchange(&hosts, with: Set(offers.map(\.owner.id) + [own]))
     let confirmers: [(id: StableID, roster: Roster?)] = offers.filter { $0.record.view == view }
       .map { ($0.owner.id, $0.record.roster?.toggling(hosts)) }
     for case (_, let other?) in confirmers { roster.merge(other) }
     if roster.epoch == 0 { roster.presume(Set(offers.filter { $0.record.agreed != 0 }.map(\.owner.id))) }
-    removeDeparted(records, isRunning: isHeard && isPresent, node, now: now)
+    removeDeparted(since: former, isRunning: isHeard && isPresent, node, now: now)
     // A role's only host has failed before it noticed its replacement. Nobody is left who could admit the new host.
     if roster.epoch == 0, roster.possible.count == 1, roster.possible.isDisjoint(with: hosts) {
       roster = Roster()
@@ -79,26 +79,29 @@ struct Majority {
     if roster.epoch == 0, isConfirmed { roster.commit(hosts, earliest: milliseconds) }
   }
 
-  /// Removes the voters that have withdrawn, left or been forgotten, or that have restarted without offering the role.
+  /// Removes the voters that cannot be running keys on the other side of a partition.
   ///
-  /// When a partition heals, a paused host may learn that the old voters have left before it reads the records of their
-  /// replacements. It therefore waits before it removes them.
+  /// When a partition heals, news of members arrives before their records. So a paused host waits before it removes voters that
+  /// have left, because they may have replacements. It waits much longer for a living voter whose offer it did not see end.
+  ///
+  /// - Parameter former: The hosts of the previous view.
   private mutating func removeDeparted(
-    _ records: RoleRecords, isRunning: Bool, _ node: borrowing Node, now: Instant
+    since former: Set<StableID>, isRunning: Bool, _ node: borrowing Node, now: Instant
   ) {
-    let later: Instant = now + 3 * (node.configuration.membership?.absenceLimit ?? 0)
+    let limit: Nanoseconds = node.configuration.membership?.absenceLimit ?? 0
     let before: [StableID: Instant] = exchange(&removals, with: [:])
     listed = listed.intersection(roster.possible).union(hosts)
     for id in roster.possible.subtracting(hosts) {
-      let member: Member? = node.formerMember(id)
-      let hasDeparted: Bool =
-        member.map {
-          $0.status == .left || records.withdrawal(of: KeyOwner(id: id, run: $0.run), in: node) != nil
-        }
-        ?? listed.contains(id)
-      if member != nil { listed.insert(id) }
-      guard hasDeparted || member?.isLiving == true else { continue }
-      let at: Instant = min(before[id] ?? .never, hasDeparted && isRunning ? now : later)
+      let status: MemberStatus? = node.formerMember(id)?.status ?? (listed.contains(id) ? .left : nil)
+      guard let status else { continue }
+      listed.insert(id)
+      let wait: Nanoseconds
+      switch status {
+      case .failed: continue
+      case .left: wait = isRunning ? 0 : 3 * limit
+      case .alive, .suspect: wait = former.contains(id) ? 0 : 20 * limit
+      }
+      let at: Instant = min(before[id] ?? .never, now + wait)
       removals[id] = at
       if now >= at { roster.remove(id) }
     }
