@@ -8,7 +8,11 @@ import GrapevineTransport
 final class DirectInbox {
   private struct Ask {
     var until: Instant
-    var missing: Int
+    /// The number of members that were sent the question, and have neither answered nor reported a failure.
+    var remaining: Int
+    /// The members that can still answer, by their runs.
+    var awaited: [MemberID: StableID]
+    let missing: MissingAnswers
     /// Whether the asker runs on the node's thread.
     var isOnLoop: Bool
     /// The members that have answered, while others are missing.
@@ -47,6 +51,8 @@ final class DirectInbox {
   @exclusivity(unchecked) private var sent: [UInt64: Sent] = [:]
   @exclusivity(unchecked) private var progress: [UInt64: Progress] = [:]
   private var isFinished = false
+  /// Whether a member has changed while questions were open, so that `dropDeparted` has work.
+  @exclusivity(unchecked) private var mayHaveDeparted: Bool = false
   /// Questions that are answered or expired, and still open in the core.
   @exclusivity(unchecked) var endedAsks: [UInt64] = []
   /// Questions dropped because the application has never read any.
@@ -56,6 +62,7 @@ final class DirectInbox {
   var nextDeadline: Instant {
     var deadline = host?.nextDeadline ?? .never
     guard isCalling else { return deadline }
+    if mayHaveDeparted { return Instant() }
     for ask in asks.values { deadline = min(deadline, ask.until) }
     for count in counts.values { deadline = min(deadline, count.until) }
     return deadline
@@ -75,11 +82,25 @@ final class DirectInbox {
     }
   }
 
-  /// Notifies the actor system of changes of members.
+  /// Notifies the actor system and the open questions of changes of members.
   func note(_ event: Event) {
+    if case .member = event, !asks.isEmpty { mayHaveDeparted = true }
     switch event {
     case .member, .lifecycle: host?.membersDidChange()
     default: break
+    }
+  }
+
+  /// Stops waiting for members that have left, failed or restarted. Call it after `handOut`, so that their last
+  /// answers count.
+  func dropDeparted(_ node: borrowing Node) {
+    guard exchange(&mayHaveDeparted, with: false) else { return }
+    for (call, ask) in asks {
+      for (run, id) in ask.awaited where !node.canAnswer(id, run: run) {
+        asks[call]?.awaited[run] = nil
+        ask.missing.add(id)
+      }
+      if asks[call]?.awaited.isEmpty == true { end(call) }
     }
   }
 
@@ -164,23 +185,38 @@ final class DirectInbox {
       let answer = MemberAnswer(
         sender: record.sender, run: record.run, payload: payload, isTagged: record.isTagged,
         isTruncated: record.isTruncated)
-      take(answer, to: record.call)
+      take(answer, isFailure: record.isFailure, to: record.call)
     }
   }
 
-  /// Accepts one answer from each member.
-  private func take(_ answer: MemberAnswer, to call: UInt64) {
+  /// Accepts one answer or failure from each member.
+  private func take(_ answer: MemberAnswer, isFailure: Bool, to call: UInt64) {
     guard let index = asks.index(forKey: call), !asks.values[index].answered.contains(answer.run) else {
       return
     }
-    asks.values[index].continuation.yield(answer)
-    asks.values[index].missing -= 1
-    if asks.values[index].missing > 0 { asks.values[index].answered.insert(answer.run) } else { end(call) }
+    // A broadcast also reaches members that this node did not know, or has given up.
+    let wasAwaited: Bool = asks.values[index].awaited.removeValue(forKey: answer.run) != nil
+    if wasAwaited { asks.values[index].remaining -= 1 }
+    if isFailure {
+      asks.values[index].missing.add(answer.sender, failure: answer.text)
+    } else {
+      if !wasAwaited { asks.values[index].missing.remove(answer.sender) }
+      asks.values[index].continuation.yield(answer)
+    }
+    guard asks.values[index].remaining > 0, !asks.values[index].awaited.isEmpty else { return end(call) }
+    asks.values[index].answered.insert(answer.run)
   }
 
   private func end(_ call: UInt64) {
-    asks.removeValue(forKey: call)?.continuation.finish()
+    removeAsk(call)?.continuation.finish()
     endedAsks.append(call)
+  }
+
+  /// Removes a question, and records the members that it was still waiting for.
+  private func removeAsk(_ call: UInt64) -> Ask? {
+    guard let ask = asks.removeValue(forKey: call) else { return nil }
+    for id in ask.awaited.values { ask.missing.add(id) }
+    return ask
   }
 
   private func report(_ outcome: DirectOutcome) {
@@ -230,18 +266,20 @@ final class DirectInbox {
 
   /// Returns the stream of answers to a question.
   func answers(
-    to question: AskedQuestion, until: Instant, isOnLoop: Bool = false,
+    to question: AskedQuestion, from members: [MemberID: StableID], until: Instant, isOnLoop: Bool = false,
     onCancel: @escaping @Sendable () -> Void
   ) -> MemberAnswers {
     let (stream, continuation) = AsyncStream.makeStream(of: MemberAnswer.self)
+    let missing: MissingAnswers = MissingAnswers()
     if question.expected > 0, !isFinished {
       asks[question.call] = Ask(
-        until: until, missing: question.expected, isOnLoop: isOnLoop, continuation: continuation)
+        until: until, remaining: question.expected, awaited: members, missing: missing, isOnLoop: isOnLoop,
+        continuation: continuation)
       continuation.onTermination = { if case .cancelled = $0 { onCancel() } }
     } else {
       continuation.finish()
     }
-    return MemberAnswers(expected: question.expected, stream: stream)
+    return MemberAnswers(expected: question.expected, stream: stream, missing: missing)
   }
 
   /// Returns a stream of updates of how many members have received a message.
@@ -258,7 +296,7 @@ final class DirectInbox {
 
   /// Removes a question, or a count of receipts.
   func forget(_ call: UInt64) {
-    asks[call] = nil
+    _ = removeAsk(call)
     counts.removeValue(forKey: call)?.continuation.finish()
   }
 

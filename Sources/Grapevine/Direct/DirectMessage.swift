@@ -24,7 +24,7 @@ extension DirectContent {
   }
 }
 
-/// A message that another member sent only to this member.
+/// A message that a member sent only to this member.
 public struct DirectMessage: DirectContent, Sendable {
   /// The member that sent the message. Pass it to `GossipNode.send` to respond.
   public let sender: StableID
@@ -36,7 +36,7 @@ public struct DirectMessage: DirectContent, Sendable {
   public let isTagged: Bool
 }
 
-/// A request from another member. Reply to it with ``answer(_:)``.
+/// A request from a member, which may be this member. Reply to it with ``answer(_:)``.
 public struct MemberQuestion: DirectContent, Sendable {
   /// The member that sent the request.
   public let sender: StableID
@@ -95,8 +95,11 @@ public struct MemberAnswer: DirectContent, Sendable {
 
 /// The replies to a request, in order of arrival.
 ///
-/// The sequence finishes when every addressed member has replied, when the request times out, or when the
-/// node leaves. It supports one reader. If you stop reading, the node closes the request.
+/// The sequence finishes when every addressed member has replied, reported a failure, left or failed. It also
+/// finishes when the request times out, or when the node leaves. Afterwards, ``unanswered`` and ``failures``
+/// tell you which members did not reply, and why.
+///
+/// The sequence supports one reader. If you stop reading, the node closes the request.
 public struct MemberAnswers: AsyncSequence, Sendable {
   /// A reply.
   public typealias Element = MemberAnswer
@@ -104,6 +107,16 @@ public struct MemberAnswers: AsyncSequence, Sendable {
   /// The number of members that could reply, according to the member list when the request was sent.
   public let expected: Int
   let stream: AsyncStream<MemberAnswer>
+  let missing: MissingAnswers
+
+  /// The addressed members that did not reply, including the members in ``failures``. The list is complete once
+  /// the sequence has finished.
+  public var unanswered: [StableID] { missing.members }
+
+  /// The reason for each member whose handler threw an error, or whose `--answer` command failed.
+  ///
+  /// Members of release 0.9.0 and earlier report no failures, so the request waits for them until its timeout.
+  public var failures: [StableID: String] { missing.failures }
 
   /// Creates an iterator.
   public func makeAsyncIterator() -> AsyncStream<MemberAnswer>.Iterator { stream.makeAsyncIterator() }

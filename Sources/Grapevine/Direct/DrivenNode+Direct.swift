@@ -5,7 +5,8 @@ import GrapevineTransport
 
 extension DrivenNode {
   /// Queues bytes for one member; the next `send()` sends them straight to its address. A message that is
-  /// longer than a datagram is sent by later calls, as the member requests it.
+  /// longer than a datagram is sent by later calls, as the member requests it. If the member is this node,
+  /// the next `tick()` delivers the message.
   ///
   /// - Returns: The message's number; `onOutcome` reports its outcome with it.
   /// - Throws: `DirectError`, and nothing changed; with `wouldBlock`, receive and send before retrying.
@@ -19,7 +20,8 @@ extension DrivenNode {
     }
   }
 
-  /// Sends a question to members; `onDirect` receives their answers.
+  /// Sends a question to members; `onDirect` receives their answers. Only `.members` can include
+  /// this node. A member whose handler fails sends nothing.
   ///
   /// - Throws: `DirectError`, and nothing changed; with `wouldBlock`, receive and send before retrying.
   public func ask(

@@ -12,8 +12,9 @@ extension GossipNode {
   /// ```
   ///
   /// Handlers run concurrently in child tasks. When `limit` handlers are running, the node cancels any
-  /// handler whose requester has failed or timed out. If a handler throws, the request receives no reply, and
-  /// the node reports the notice `answerFailed`.
+  /// handler whose requester has failed or timed out. If a handler throws, the request fails at once: the
+  /// requester finds the error's description in ``MemberAnswers/failures``, and this node reports the notice
+  /// `answerFailed`.
   ///
   /// - Parameters:
   ///   - limit: The maximum number of handlers that run at once; 1 to 65,536.
@@ -77,6 +78,7 @@ extension GossipNode {
                 question(element).answerSoon(try await handler(element).encodedMessage())
               } catch {
                 if !Task.isCancelled { client.didFailToAnswer(error) }
+                question(element).fail(because: Task.isCancelled ? "the handler was cancelled" : "\(error)")
               }
               guard workers.end(by: worker) else { return }
             }
@@ -122,6 +124,7 @@ extension NodeClient {
         if case .mustWait = queue(answer, to: question.call) { question.answerSoon(answer) }
       } catch {
         didFailToAnswer(error)
+        question.fail(because: "\(error)")
       }
     }
   }
@@ -132,9 +135,21 @@ extension NodeClient {
       return try tryToQueue(answer, to: call)
     } catch {
       // The asker's timeout reports the other errors.
-      if case .tooLarge = error { didFailToAnswer(error) }
-      return .done(())
+      guard case .tooLarge = error else { return .done(()) }
+      let failure: Attempt<Void> = queue(failure: "the reply cannot be sent: \(error)", to: call)
+      if case .done = failure { didFailToAnswer(error) }
+      return failure
     }
+  }
+
+  /// Queues the reason why a question gets no answer, unless its asker has stopped waiting.
+  fileprivate func queue(failure reason: String, to call: UInt64) -> Attempt<Void> {
+    let queued: Attempt<Void>? = try? attempt { node, now throws(DirectError) in
+      try Array(reason.utf8).withRawBytes { bytes throws(DirectError) in
+        try node.fail(call, because: bytes, now: now)
+      }
+    }
+    return queued ?? .done(())
   }
 
   fileprivate func tryToQueue(_ answer: EncodedMessage, to call: UInt64) throws(DirectError) -> Attempt<Void>
@@ -156,8 +171,7 @@ extension NodeClient {
 extension GossipNode {
   /// Returns the number of a question; nil when its asker has stopped waiting.
   package func number(ofAwaited question: MemberQuestion) -> Int? {
-    !client.hasLeft && client.driver.node.isAwaited(question.call, now: MonotonicClock.now())
-      ? Int(clamping: question.call) : nil
+    isAwaited(question) ? Int(clamping: question.call) : nil
   }
 
   /// Answers a question, and returns before its asker has confirmed that.
@@ -169,6 +183,14 @@ extension GossipNode {
 }
 
 extension MemberQuestion {
+  /// Fails the request, and returns at once. The requester receives as much of the reason as fits into a datagram.
+  package func fail(because reason: String) {
+    guard let node = node.node else { return }
+    Task.detached(executorPreference: node.executor) { [call] in
+      try? await node.retry { $0.queue(failure: reason, to: call) }
+    }
+  }
+
   /// Hands an answer to the node's thread, which sends it when there is room. The core limits the open questions.
   fileprivate func answerSoon(_ answer: EncodedMessage) {
     guard let node = node.node else { return }
@@ -182,7 +204,7 @@ extension Notice.Kind {
   /// A handler of `answerQuestions` threw an error, or its reply could not be sent. `name` contains the
   /// error.
   ///
-  /// Fix the handler. The member that sent the request receives no reply from this member.
+  /// Fix the handler. The member that sent the request receives the error instead of a reply.
   public static let answerFailed: Notice.Kind = Notice.Kind("answerFailed") { notice in
     "a request was not answered, because its handler failed: \(notice.name ?? "")"
   }

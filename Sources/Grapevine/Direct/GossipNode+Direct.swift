@@ -4,7 +4,7 @@ import GrapevineCore
 
 // Messages to one member.
 extension GossipNode {
-  /// The messages that other members send only to this member. The sequence finishes when the node leaves.
+  /// The messages that members send only to this member. The sequence finishes when the node leaves.
   public nonisolated var directMessages: DirectSequence<DirectMessage> {
     DirectSequence(mailbox: client.directInbox.messages.general)
   }
@@ -17,7 +17,7 @@ extension GossipNode {
   ///
   /// - Parameters:
   ///   - content: The message, up to `largeLimit` bytes.
-  ///   - member: The recipient: a `Member.id`, or the `sender` of a direct message.
+  ///   - member: The recipient: a `Member.id`, or the `sender` of a direct message. It may be this member.
   /// - Throws: `DirectError` or `CodingFailure` if nothing was sent. `DirectFailure` if the member did not
   ///   acknowledge the message. `CancellationError` if the task is cancelled, which also cancels a large
   ///   message. After the last two errors, the member may still have received the message.
@@ -67,7 +67,7 @@ extension GossipNode {
 
   /// Retries `body` while a member is unknown, since its announcement may be about to arrive.
   ///
-  /// - Parameter members: The receivers. If one is known, it is no longer living or is this node, so there is
+  /// - Parameter members: The receivers. If one is known, it is no longer living, so there is
   ///   nothing to wait for.
   nonisolated(nonsending) func acquainted<Done>(
     with members: [StableID], _ body: nonisolated(nonsending) () async throws -> Done
@@ -123,12 +123,12 @@ extension GossipNode {
 
 // Questions.
 extension GossipNode {
-  /// Whether a request is unanswered and has not timed out.
-  package func isOpen(_ question: MemberQuestion) -> Bool {
-    client.driver.node.isOpen(question: question.call, now: MonotonicClock.now())
+  /// Whether a request is unanswered, and its requester is alive and has not timed out.
+  package func isAwaited(_ question: MemberQuestion) -> Bool {
+    !client.hasLeft && client.driver.node.isAwaited(question.call, now: MonotonicClock.now())
   }
 
-  /// The requests that other members send to this member. The sequence finishes when the node leaves.
+  /// The requests that members send to this member. The sequence finishes when the node leaves.
   ///
   /// To handle requests concurrently, use ``answerQuestions(atOnce:_:)`` instead.
   public nonisolated var questions: DirectSequence<MemberQuestion> {
@@ -145,8 +145,9 @@ extension GossipNode {
   ///
   /// - Parameters:
   ///   - content: The request: bytes, text or a typed value, up to `largeLimit` bytes.
-  ///   - audience: The members to ask. A request to specific members is sent to them directly. A request to
-  ///     all members or to a tag is broadcast, and the replies are spread over up to a quarter of `time`.
+  ///   - audience: The members to ask. A request to specific members is sent to them directly, and may
+  ///     name this member. A request to all members or to a tag is broadcast to the other members, and the
+  ///     replies are spread over up to a quarter of `time`.
   ///   - time: How long to wait for replies, from a millisecond to a day.
   /// - Throws: `DirectError` or `CodingFailure` if no request was sent, or `CancellationError`.
   public nonisolated(nonsending) func ask(

@@ -48,9 +48,13 @@ extension NodeClient {
   ) throws(DirectError) -> Attempt<MemberAnswers> {
     try attempt { node, now throws(DirectError) in
       let question = try message.bytes.withRawBytes { bytes throws(DirectError) in
-        try node.ask(bytes, audience, isTagged: message.isTagged, lifetime: lifetime, now: now)
+        try node.ask(
+          bytes, audience, isTagged: message.isTagged, lifetime: lifetime, acceptsFailures: true, now: now)
       }
-      return directInbox.answers(to: question, until: now + lifetime.asNanoseconds, isOnLoop: isOnLoop) {
+      return directInbox.answers(
+        to: question, from: node.addressees(of: audience), until: now + lifetime.asNanoseconds,
+        isOnLoop: isOnLoop
+      ) {
         onCancel(question.call)
       }
     }
@@ -64,7 +68,9 @@ extension NodeClient {
       let question = try payload.withRawBytes { bytes throws(DirectError) in
         try node.inquire(bytes, audience, lifetime: lifetime, now: now)
       }
-      return directInbox.answers(to: question, until: now + lifetime.asNanoseconds) { onEnd(question.call) }
+      return directInbox.answers(
+        to: question, from: node.addressees(of: audience), until: now + lifetime.asNanoseconds
+      ) { onEnd(question.call) }
     }
   }
 
@@ -118,6 +124,7 @@ extension NodeClient {
   /// Passes arrived messages and outcomes to their readers, and ends the questions that are answered or expired.
   func deliverDirect() {
     directInbox.handOut(&driver.effects)
+    directInbox.dropDeparted(driver.node)
     if !directInbox.forResponder.isEmpty { respond() }
     while let call = directInbox.endedAsks.popLast() { driver.node.endAsk(call) }
   }

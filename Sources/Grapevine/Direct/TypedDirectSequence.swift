@@ -32,7 +32,7 @@ extension GossipNode {
   }
 }
 
-/// A decoded message that another member sent only to this member.
+/// A decoded message that a member sent only to this member.
 public struct TypedDirectMessage<Value: GossipMessage>: Sendable {
   /// The member that sent the message. Pass it to `GossipNode.send` to respond.
   public let sender: StableID
@@ -42,7 +42,7 @@ public struct TypedDirectMessage<Value: GossipMessage>: Sendable {
   public let value: Value
 }
 
-/// A decoded request from another member.
+/// A decoded request from a member.
 public struct TypedQuestion<Value: GossipMessage>: Sendable {
   let question: MemberQuestion
   /// The decoded value.
