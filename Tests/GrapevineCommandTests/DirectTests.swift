@@ -104,60 +104,62 @@ struct DirectWordTests {
 }
 
 @Suite("The command that answers", .timeLimit(.minutes(5)))
-struct AnswerProgramTests {
-  private func answer(_ command: String, to question: String, limit: Int = 100) throws -> String {
-    String(
-      decoding: try AnswerProgram(command: command, limit: limit).output(for: Array(question.utf8)).bytes,
-      as: UTF8.self)
+struct ShellCallTests {
+  private func output(_ command: String, for input: String = "", limit: Int = 100) async throws
+    -> ShellCall.Output
+  {
+    try await ShellCall(command: command, limit: limit, timeout: 240_000_000_000).output(
+      for: Array(input.utf8))
+  }
+
+  private func answer(_ command: String, to question: String, limit: Int = 100) async throws -> String {
+    String(decoding: try await output(command, for: question, limit: limit).bytes, as: UTF8.self)
   }
 
   @Test("it gets the question, and what it prints is the answer")
-  func output() throws {
-    #expect(try answer("cat", to: "hello") == "hello")
-    #expect(try answer("read line; echo \"$line!\"; echo more", to: "one\ntwo") == "one!\nmore")
-    #expect(try answer("echo not reading", to: String(repeating: "x", count: 1_000)) == "not reading")
-    #expect(try answer("printf 0123456789", to: "", limit: 4) == "0123")
-    #expect(try answer("true", to: "x") == "")
+  func answers() async throws {
+    #expect(try await answer("cat", to: "hello") == "hello")
+    #expect(try await answer("read line; echo \"$line!\"; echo more", to: "one\ntwo") == "one!\nmore")
+    #expect(try await answer("echo not reading", to: String(repeating: "x", count: 1_000)) == "not reading")
+    #expect(try await answer("head -c 500000 /dev/zero >&2; echo fine", to: "") == "fine")
+    #expect(try await answer("true", to: "x") == "")
   }
 
-  @Test("an answer that is too long is truncated with a warning")
-  func cut() throws {
-    let told = Mutex<[String]>([])
-    var program = AnswerProgram(command: "printf 0123456789", limit: 4)
-    program.warn = { text in told.withLock { $0.append(text) } }
-    #expect(try program.output(for: []) == (Array("0123".utf8), true))
-    #expect(told.withLock { $0.count } == 1 && told.withLock { $0[0].contains("10 bytes") })
-    program = AnswerProgram(command: "printf 0123", limit: 4, warn: program.warn)
-    #expect(try program.output(for: []) == (Array("0123".utf8), false))
-    #expect(told.withLock { $0.count } == 1)
+  @Test("an answer that is too long is truncated, with the reason")
+  func cut() async throws {
+    let truncated: ShellCall.Output = try await output("printf 0123456789", limit: 4)
+    #expect(truncated.bytes == Array("0123".utf8) && truncated.truncation == "it printed 10 bytes")
+    #expect(try await output("printf 0123", limit: 4).truncation == nil)
   }
 
   @Test(arguments: ["", "echo", "echo; echo"])
-  func `trailing newlines do not count towards the highest limit`(newlines: String) throws {
-    let limit = AnswerProgram.outputLimit
-    func output(_ length: Int) throws -> (bytes: [UInt8], isTruncated: Bool) {
-      try AnswerProgram(command: "head -c \(length) /dev/zero; \(newlines)", limit: limit, warn: { _ in })
-        .output(for: [])
-    }
-    let whole = try output(limit)
-    #expect(whole.bytes.count == limit && !whole.isTruncated)
-    let truncated = try output(limit + 1)
-    #expect(truncated.bytes.count == limit && truncated.isTruncated)
+  func `trailing newlines do not count towards the highest limit`(newlines: String) async throws {
+    let limit: Int = ShellCall.highestLimit
+    let whole: ShellCall.Output = try await output("head -c \(limit) /dev/zero; \(newlines)", limit: limit)
+    #expect(whole.bytes.count == limit && whole.truncation == nil)
+    let truncated: ShellCall.Output = try await output(
+      "head -c \(limit + 1) /dev/zero; \(newlines)", limit: limit)
+    #expect(truncated.bytes.count == limit && truncated.truncation != nil)
   }
 
-  @Test("a command that closes its output and keeps running is ended in time, with its children")
-  func endless() throws {
+  @Test(
+    "a command that closes its output and keeps running is ended, with its children",
+    arguments: [false, true])
+  func endless(isCancelled: Bool) async throws {
     let directory = try TemporaryDirectory()
-    let program = AnswerProgram(
-      command: "sleep 100 & echo $! > \(directory.file("pid")); exec >&-; wait", limit: 4,
-      patience: 4_000_000_000)
-    let start = ContinuousClock.now
-    #expect(throws: ControlFailure.self) { try program.output(for: []) }
-    #expect(start.duration(to: .now) < .seconds(60))
+    let call: ShellCall = ShellCall(
+      command: "sleep 1000 & echo $! > \(directory.file("pid")); exec >&-; wait",
+      timeout: isCancelled ? 1_000_000_000_000 : 4_000_000_000)
+    let task: Task<ShellCall.Output, any Error> = Task { try await call.output(for: []) }
+    try #require(await eventually { (try? directory.text("pid"))?.hasSuffix("\n") == true })
+    if isCancelled { task.cancel() }
+    await #expect(throws: ControlFailure(isCancelled ? "it was cancelled" : "it timed out after 4 s")) {
+      try await task.value
+    }
     let text = try directory.text("pid")
     let grandchild = try #require(Int32(text.trimmingCharacters(in: .whitespacesAndNewlines)))
     // The process that inherits it may take a moment to notice.
-    #expect(blockUntil { Self.hasEnded(grandchild) })
+    #expect(await eventually { Self.hasEnded(grandchild) })
   }
 
   /// Whether a process is gone, or dead and not yet waited for.
@@ -167,17 +169,19 @@ struct AnswerProgramTests {
   }
 
   @Test("a pipe that nobody reads ends what writes to it")
-  func brokenPipe() throws {
+  func brokenPipe() async throws {
     // Programs that a shell starts inherit that SIGPIPE is ignored; a shell cannot undo it.
     signal(SIGPIPE, SIG_IGN)
-    #expect(try answer("sh -c 'kill -PIPE $$; echo alive'; echo ended", to: "") == "ended")
+    #expect(try await answer("sh -c 'kill -PIPE $$; echo alive'; echo ended", to: "") == "ended")
   }
 
   @Test("a command that fails produces no answer, and endless output is truncated")
-  func failures() throws {
-    #expect(throws: ControlFailure.self) { try answer("echo partly; exit 3", to: "x") }
-    #expect(throws: ControlFailure.self) { try answer("kill -9 $$", to: "x") }
-    #expect(try answer("yes", to: "x") == String(repeating: "y\n", count: 50))
+  func failures() async throws {
+    await #expect(throws: ControlFailure("exit code 3: no such table")) {
+      try await output("echo partly; echo note >&2; echo no such table >&2; exit 3")
+    }
+    await #expect(throws: ControlFailure("signal 9")) { try await output("kill -9 $$") }
+    #expect(try await answer("yes", to: "x") == String(repeating: "y\n", count: 50))
   }
 }
 
@@ -258,15 +262,40 @@ struct DirectEndToEndTests {
 
     let asked = try grapevine("ask", "--tag", "role=web", "--within", "60", "load?")
     #expect(asked.code == 0 && asked.output == "b\tload?\n", "\(asked)")
-    let partly = try grapevine("ask", "--within", "5", "who?")
+    let partly = try grapevine("ask", "--within", "60", "who?")
     #expect(partly.code == 2 && partly.output == "b\twho?\n", "\(partly)")
-    #expect(partly.error.contains("1 of 2"))
+    #expect(partly.error.contains("c: the --answer command failed: exit code 1\n"), "\(partly)")
+    #expect(partly.error.contains("1 of 2 members replied, missing c\n"), "\(partly)")
+    // A client of 0.9.0 takes each line before the last for a reply.
+    let failed = try grapevine("ask", "--json", "--to", "c", "--within", "60", "who?")
+    let end: JSONValue = try JSONReader.read(Array(failed.output.utf8).dropLast())
+    #expect(end["answers"]?.count == 0 && end["missing"] == .array([.string("c")]))
+    #expect(end["failures"]?["c"]?.text == "the --answer command failed: exit code 1")
 
     let nobody = try grapevine("send", "--to", "nobody", "x")
     #expect(nobody.code == 1 && nobody.error.contains("no living member"), "\(nobody)")
     #expect(try grapevine("send", "--to", "b", "--count", "1", "x").code == 64)
     for one in running { one.process.terminate() }
     for one in running { #expect(one.finish().code == 0) }
+  }
+
+  @Test(arguments: [[], ["--on-limit", "2"]])
+  func `an agent asks itself, and an abandoned request blocks no other`(options: [String]) throws {
+    let directory = try TemporaryDirectory()
+    let command: String = "read q; [ $q = quick ] || sleep 100; echo fine"
+    let running = try agents([("a", ["--answer", command, "--on-timeout", "10s"] + options)], in: directory)
+    func grapevine(_ arguments: String...) throws -> (output: String, error: String, code: Int32) {
+      try RunningProgram(arguments + ["--to", "a", "--agent", directory.file("a.sock")]).finish()
+    }
+    #expect(try grapevine("send", "note").code == 0)
+    #expect(running[0].line(with: "\"direct\"")?.contains("note") == true)
+    for _ in 0..<2 { #expect(try grapevine("ask", "--within", "1", "slow").code == 2) }
+    let quick = try grapevine("ask", "--within", "6", "quick")
+    #expect(quick.code == 0 && quick.output == "a\tfine\n", "\(quick)")
+    let slow = try grapevine("ask", "--within", "200", "slow")
+    #expect(slow.code == 2 && slow.error.contains("timed out after 10 s"), "\(slow)")
+    running[0].process.terminate()
+    #expect(running[0].finish().code == 0)
   }
 
   @Test func `sent messages and lines of standard input arrive in order on a lossy network`() throws {

@@ -65,6 +65,8 @@ actor Agent {
   private var readers: [Task<Void, Never>] = []
   /// The commands that run for events.
   nonisolated let handlers: Handlers
+  /// The command that replies to requests; nil without `--answer`.
+  private(set) var answerProgram: AnswerProgram?
   /// Readers of messages besides the output.
   private(set) var listeners: Listeners?
 
@@ -415,12 +417,11 @@ actor Agent {
   private func startAnswering(_ node: GossipNode) throws {
     guard let command = options.answerCommand else { return }
     let answering = try EventLoop(name: "answers")
-    var program = AnswerProgram(
-      command: command, limit: min(options.answerLimit ?? AnswerProgram.outputLimit, node.inputLimit))
-    program.warn = { [log] in log.complain($0) }
-    program.find = { [weak node] in await node?.members.member($0) }
-    program.isOpen = { [weak node] in await node?.isOpen($0) ?? false }
-    Task(executorPreference: answering) { await program.answer(node.questions, on: answering) }
+    let program: AnswerProgram = AnswerProgram(
+      command: command, limit: min(options.answerLimit ?? AnswerProgram.outputLimit, node.inputLimit),
+      present.handlerLimits, log: log, on: answering)
+    answerProgram = program
+    Task(executorPreference: answering) { await program.answerQuestions(of: node) }
   }
 
   private func startInput(_ node: GossipNode, sendingAfter joined: BackPressure) throws {

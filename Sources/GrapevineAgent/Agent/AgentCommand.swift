@@ -128,7 +128,8 @@ package enum AgentCommand {
         help:
           "Reply to requests from 'grapevine ask' with the output of this shell command, which reads the "
           + "request from standard input. Output beyond --answer-limit is truncated, and the "
-          + "requester is told so",
+          + "requester is told so. If the command fails, the requester receives the reason. --on-limit and "
+          + "--on-timeout apply",
         defaultText: "no replies"),
       Option(
         name: "--probe-interval", placeholder: "TIME", value: .time(0.1...60, default: 1),
@@ -374,11 +375,11 @@ package enum AgentCommand {
         + "restarting: run or skip. skip logs their number"),
     Option(
       name: "--on-limit", placeholder: "N", value: .integer(1...64, default: 1),
-      help: "The maximum number of concurrent commands for each --on. Above 1, events may be handled out "
-        + "of order"),
+      help: "The maximum number of concurrent commands for each --on, and for --answer. Above 1, "
+        + "events may be handled out of order"),
     Option(
       name: "--on-timeout", placeholder: "TIME", value: .time(0.1...86_400, default: 60),
-      help: "Kill an --on command and its child processes after TIME"),
+      help: "Kill an --on or --answer command and its child processes after TIME"),
   ]
 
   package static func main(_ list: [String]) throws(UsageError) -> Int32 {

@@ -28,6 +28,7 @@ extension Agent {
 
   /// Installs the handlers that the options name.
   func setHandlers(_ options: AgentOptions) async throws {
+    await answerProgram?.setLimits(options.handlerLimits)
     guard let listeners else { return }
     try await listeners.setHandlers(options.handlers, options.handlerLimits) { [weak self] in
       await self?.tell($0)

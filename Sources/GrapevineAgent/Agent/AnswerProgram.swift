@@ -1,63 +1,120 @@
 // A shell command that answers questions for an agent.
 //
-// Commands run one at a time, on a separate thread that may block. Later questions are queued, and dropped at
-// their deadline. The next command does not wait until an answer is acknowledged.
+// Up to `--on-limit` commands run at once. Later questions are queued, and dropped at their deadline. A command
+// whose asker has stopped waiting is killed only when a queued question needs its place, because it may have
+// side effects. The next command does not wait until an answer is acknowledged.
 
-import GrapevineControl
 import Grapevine
 import GrapevineConsole
+import GrapevineControl
 import GrapevineCore
-import GrapevinePlatform
 import GrapevineTransport
 
 /// Answers questions with the output of a command.
-struct AnswerProgram: Sendable {
-  let command: String
-  /// The maximum length of an answer, in bytes; longer output is truncated.
-  let limit: Int
-  /// The command's timeout. Chosen here: longer than most questions last.
-  var patience: Nanoseconds = 30_000_000_000
-  /// Finds the member that asks.
-  var find: @Sendable (StableID) async -> Member? = { _ in nil }
-  /// Whether the asker still waits for an answer.
-  var isOpen: @Sendable (MemberQuestion) async -> Bool = { _ in true }
-  /// Called when the command fails or its output is truncated.
-  var warn: @Sendable (String) -> Void = { Standard.error("grapevine agent: \($0)\n") }
+actor AnswerProgram {
+  /// A command that has not exited.
+  private struct Running {
+    let question: MemberQuestion
+    let task: Task<Void, Never>
+  }
 
-  /// The highest value of `limit`. Chosen here: longer things are files.
-  static let outputLimit = 1 << 20
-  /// Bytes of output after which a command is killed. It leaves room for trailing newlines, which are no part
-  /// of the answer.
-  private static let killLimit: Int = outputLimit + 1_024
+  /// The highest value of `limit`.
+  static let outputLimit: Int = ShellCall.highestLimit
+  /// How often a queued question looks for abandoned commands: a small share of the time that askers wait.
+  private static let checkInterval: Duration = .milliseconds(100)
+
+  private let command: String
+  /// The maximum length of an answer, in bytes; longer output is truncated.
+  private let limit: Int
+  private var limits: HandlerLimits
+  private let log: AgentLog
+  private let loop: EventLoop
+  private var running: [Int: Running] = [:]
+  private var lastNumber: Int = 0
+  /// Resumes the question that waits for a place.
+  private var waiter: CheckedContinuation<Void, Never>?
+
+  nonisolated var unownedExecutor: UnownedSerialExecutor { loop.asUnownedSerialExecutor() }
+
+  init(command: String, limit: Int, _ limits: HandlerLimits, log: AgentLog, on loop: EventLoop) {
+    (self.command, self.limit, self.limits, self.log, self.loop) = (command, limit, limits, log, loop)
+  }
+
+  /// Applies reloaded limits to the commands that start from now on.
+  func setLimits(_ limits: HandlerLimits) { self.limits = limits }
 
   /// Answers questions until the node leaves.
-  ///
-  /// - Parameter executor: The loop that sends the answers while the next command runs.
-  func answer(_ questions: DirectSequence<MemberQuestion>, on executor: EventLoop) async {
-    for await question in questions {
-      guard await isOpen(question) else { continue }
-      var survivor: KilledCommand?
-      do {
-        let (answer, isTruncated): ([UInt8], Bool) = try output(
-          for: question.payload, await variables(question)
-        ) { survivor = $0 }
-        // Detecting a crashed asker needs seconds, and other questions do not wait for that.
-        Task(executorPreference: executor) { await send(answer, isTruncated: isTruncated, to: question) }
-        await Task.yield()
-      } catch {
-        warn("the --answer command failed: \(error)")
+  func answerQuestions(of node: GossipNode) async {
+    for await question in node.questions {
+      guard await waitForPlace(question, node) else { continue }
+      lastNumber += 1
+      let number: Int = lastNumber
+      let task: Task<Void, Never> = Task(executorPreference: loop) {
+        await self.answer(question, number, node)
       }
-      survivor?.waitForExit()
+      running[number] = Running(question: question, task: task)
     }
   }
 
-  private func send(_ answer: [UInt8], isTruncated: Bool, to question: MemberQuestion) async {
-    let truncation = AnswerTruncation(isTruncated: isTruncated, allowsFallback: true)
+  /// Waits until another command may start. Returns false if the asker stops waiting first.
+  private func waitForPlace(_ question: MemberQuestion, _ node: GossipNode) async -> Bool {
+    while await node.isAwaited(question) {
+      guard running.count >= limits.count else { return true }
+      await cancelAbandoned(node)
+      guard running.count >= limits.count else { continue }
+      let timer: Task<Void, any Error> = Task(executorPreference: loop) {
+        try await Task.sleep(for: Self.checkInterval)
+        await self.wake()
+      }
+      await withCheckedContinuation { waiter = $0 }
+      timer.cancel()
+    }
+    return false
+  }
+
+  /// Kills the oldest command whose asker has stopped waiting.
+  private func cancelAbandoned(_ node: GossipNode) async {
+    for (_, command) in running.sorted(by: { $0.key < $1.key }) where !command.task.isCancelled {
+      if await !node.isAwaited(command.question) { return command.task.cancel() }
+    }
+  }
+
+  private func wake() { waiter.take()?.resume() }
+
+  private func didExit(_ number: Int) {
+    running[number] = nil
+    wake()
+  }
+
+  private func answer(_ question: MemberQuestion, _ number: Int, _ node: GossipNode) async {
+    var call: ShellCall = ShellCall(command: command, limit: limit, timeout: limits.time)
+    call.environment = await variables(question, node)
+    call.log = { [log] in log.write(.info, "--answer: \($0)") }
+    call.didExit = { [loop] in Task(executorPreference: loop) { await self.didExit(number) } }
+    do throws(ControlFailure) {
+      let output: ShellCall.Output = try await call.output(for: question.payload)
+      if let cause = output.truncation {
+        let remedy: String = limit < Self.outputLimit ? ": raise --answer-limit" : ""
+        log.complain("the reply of the --answer command was truncated to \(limit) bytes: \(cause)\(remedy)")
+      }
+      // In a task of its own: an answered question is no longer awaited, so this task may be cancelled.
+      Task(executorPreference: loop) { await self.send(output, to: question) }
+    } catch  where Task.isCancelled {
+      log.complain(
+        "the --answer command was killed: its requester had stopped waiting, and another was queued")
+    } catch {
+      log.complain("the --answer command failed: \(error)")
+      question.fail(because: "the --answer command failed: \(error)")
+    }
+  }
+
+  private func send(_ output: ShellCall.Output, to question: MemberQuestion) async {
+    let truncation = AnswerTruncation(isTruncated: output.truncation != nil, allowsFallback: true)
     do {
-      try await question.answer(answer, truncation: truncation)
+      try await question.answer(output.bytes, truncation: truncation)
     } catch DirectFailure.timedOut {
-      warn(
-        "a reply of \(answer.count) bytes was not acknowledged: the requester may have received none, or only its beginning"
+      log.complain(
+        "a reply of \(output.bytes.count) bytes was not acknowledged: the requester may have received none, or only its beginning"
       )
     } catch {
       // The asker is gone or has stopped waiting, or this agent is leaving.
@@ -65,42 +122,11 @@ struct AnswerProgram: Sendable {
   }
 
   /// Returns the environment for a question, the same as for commands of `--on`.
-  private func variables(_ question: MemberQuestion) async -> [String: String] {
+  private func variables(_ question: MemberQuestion, _ node: GossipNode) async -> [String: String] {
     var variables = EventVariables(event: "question")
-    let asker = await find(question.sender)
+    let asker: Member? = await node.members.member(question.sender)
     (variables.sender, variables.name) = (question.run.description, asker?.name)
     variables.address = asker?.endpoint.text
     return variables.all
-  }
-
-  /// Runs the command with the question on its standard input. Returns its output without trailing newlines.
-  ///
-  /// - Parameters:
-  ///   - environment: Variables besides those of this process.
-  ///   - didSurvive: Receives the command if it cannot be killed.
-  /// - Throws: When the command cannot be started, exits with a code other than 0, or times out.
-  func output(
-    for question: [UInt8], _ environment: [String: String] = [:],
-    didSurvive: (KilledCommand) -> Void = { _ in }
-  ) throws(ControlFailure) -> (bytes: [UInt8], isTruncated: Bool) {
-    var output: [UInt8] = []
-    let run = ShellRun(
-      command: command, environment: environment, patience: patience, outputLimit: Self.killLimit)
-    var fault: String? = run.run(question, take: { output += $0 }, didSurvive: didSurvive).fault
-    if output.count <= Self.killLimit {
-      if let fault { throw ControlFailure(fault) }
-      while output.last == UInt8(ascii: "\n") { output.removeLast() }
-      if output.count > Self.outputLimit { fault = "it printed more than \(Self.outputLimit) bytes" }
-    }
-    if let fault {
-      warn("the reply of the --answer command was truncated to \(limit) bytes: \(fault)")
-      return (Array(output.prefix(limit)), true)
-    }
-    if output.count > limit {
-      warn(
-        "the --answer command printed \(output.count) bytes, and the reply was truncated to \(limit): raise --answer-limit"
-      )
-    }
-    return (Array(output.prefix(limit)), output.count > limit)
   }
 }

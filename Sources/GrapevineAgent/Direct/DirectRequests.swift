@@ -135,15 +135,31 @@ extension ControlRequest {
               }
             }
           }
-          try await answer.send { writer in
-            writer.object { object in
-              object.field("end", true)
-              object.field("answers", count)
-              object.field("expected", answers.expected)
-            }
-          }
+          try await end(answers, count: count, node, answer)
         }
       })
+  }
+
+  /// Sends the last line of `ask`. Failures are in this line, since clients of 0.9.0 take every other line for a reply.
+  private static func end(_ answers: MemberAnswers, count: Int, _ node: GossipNode, _ answer: ControlAnswer)
+    async throws
+  {
+    let reasons: [StableID: String] = answers.failures
+    var (missing, failures): ([String], [String: String]) = ([], [:])
+    for id in answers.unanswered {
+      let label: String = await node.members.label(of: id)
+      missing.append(label)
+      if let reason = reasons[id] { failures[label] = reason }
+    }
+    try await answer.send { [missing, failures] writer in
+      writer.object { object in
+        object.field("end", true)
+        object.field("answers", count)
+        object.field("expected", answers.expected)
+        if !missing.isEmpty { object.field("missing", list: missing.sorted()) }
+        if !failures.isEmpty { object.field("failures", failures) }
+      }
+    }
   }
 
   /// Returns the members with a tag. Its value may be a shell pattern; matching members are then asked
@@ -194,7 +210,7 @@ extension ControlRequest {
     switch error {
     case .notConnected: "the agent is not a member of a cluster, or is leaving it"
     case .disabled: "the agent keeps no list of members"
-    case .unknownMember: "the receiver is this node itself, or no living member"
+    case .unknownMember: "the receiver is not a living member"
     default: error.description
     }
   }

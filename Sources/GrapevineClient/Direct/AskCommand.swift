@@ -8,15 +8,16 @@ import GrapevineCore
 package enum AskCommand {
   package static let table = CommandLineTable(
     name: "ask",
-    summary: "Sends a request to other members through the local agent, and prints their replies.",
+    summary: "Sends a request to members through the local agent, and prints their replies.",
     options: [
       Option(
         name: "--to", placeholder: "MEMBER", value: .list,
-        help: "Ask only the member with this name or address. Repeatable", defaultText: "all members"
+        help: "Ask only the member with this name or address, which may be the local agent. Repeatable",
+        defaultText: "all other members"
       ),
       Option(
         name: "--tag", placeholder: "KEY=VALUE", value: .text(default: ""),
-        help: "Ask only members with this tag. The value may be a pattern, such as role=w*"),
+        help: "Ask only the other members with this tag. The value may be a pattern, such as role=w*"),
       Option(
         name: "--within", placeholder: "TIME", value: .time(0.001...86_400, default: 5),
         help: "How long to wait for replies"),
@@ -35,6 +36,9 @@ package enum AskCommand {
       by default. A truncated reply is printed, and reported on standard error; with --json it also has
       "truncated": true. Agents before 0.9.0 truncate at one datagram by default, and do not report it.
 
+      If a member's command fails, the reason is reported on standard error. The request does not wait for
+      that member, nor for members that leave or fail. All members that did not reply are named.
+
       Each line of text output contains a member's name or address, a tab and the reply. Control
       characters are shown as \\xNN.
       """,
@@ -43,7 +47,7 @@ package enum AskCommand {
       (ExitCode.failure, "no agent is running, the agent did not respond, or there is no such member"),
       (
         ExitCode.broken,
-        "the timeout expired before all members replied, a reply was truncated, or there was no member to ask"
+        "a member did not reply or its command failed, a reply was truncated, or there was no member to ask"
       ),
       (ExitCode.usage, "invalid command line"),
     ],
@@ -97,10 +101,22 @@ package enum AskCommand {
         Standard.error("grapevine ask: there is no member to ask\n")
         return (nil, ExitCode.broken)
       }
-      if answers < expected {
-        Standard.error("grapevine ask: \(answers) of \(expected) members replied\n")
+      guard answers < expected || line["missing"] != nil else {
+        return (nil, isAnyTruncated ? ExitCode.broken : ExitCode.success)
       }
-      return (nil, answers >= expected && !isAnyTruncated ? ExitCode.success : ExitCode.broken)
+      Standard.error(shortfall(line, "\(answers) of \(expected) members replied"))
+      return (nil, ExitCode.broken)
     }
+  }
+
+  /// Returns the lines that name the members that did not reply, with the reasons of their failures.
+  private static func shortfall(_ end: JSONValue, _ summary: String) -> String {
+    // Agents of 0.9.0 name nobody.
+    guard case .array(let list)? = end["missing"] else { return "grapevine ask: \(summary)\n" }
+    let names: [String] = list.compactMap(\.text)
+    let failures: [String] = names.compactMap { name in end["failures"]?[name]?.text.map { "\(name): \($0)" }
+    }
+    return (failures + ["\(summary), missing \(names.joined(separator: ", "))"])
+      .map { "grapevine ask: \(Terminal.printable($0))\n" }.joined()
   }
 }

@@ -13,7 +13,7 @@ package enum SendCommand {
       Option(
         name: "--to", placeholder: "MEMBER", value: .text(default: ""),
         help:
-          "Send only to the member with this name or address, and wait for its acknowledgement",
+          "Send only to the member with this name or address, which may be the local agent, and wait for its acknowledgement",
         defaultText: "all members"),
       Option(
         name: "--count", placeholder: "TIME", value: .time(0.001...86_400, default: 5),

@@ -22,6 +22,8 @@ package final class ChildProcess {
   package private(set) var input: Int32
   /// The pipe from its standard output; -1 at its end.
   package private(set) var output: Int32
+  /// The pipe from its standard error; -1 at its end, or if it has none.
+  private(set) var errors: Int32
   /// The status that `waitpid` returned; nil before.
   package private(set) var status: Int32?
 
@@ -42,43 +44,50 @@ package final class ChildProcess {
   ///     terminal not.
   ///   - environment: Variables besides those of this process.
   ///   - joinsErrors: Whether its standard error is redirected to its output.
+  ///   - pipesErrors: Whether its standard error is a pipe of its own, for `readErrors`.
   package static func start(
     path: String, arguments: [String], leadsGroup: Bool = false, environment: [String: String] = [:],
-    joinsErrors: Bool = false
+    joinsErrors: Bool = false, pipesErrors: Bool = false
   ) throws(SystemFailure) -> ChildProcess {
     let toChild = try Self.makePipe()
-    let fromChild: (read: Int32, write: Int32)
+    var (fromChild, errors): ((read: Int32, write: Int32), (read: Int32, write: Int32)) = ((-1, -1), (-1, -1))
     do {
       fromChild = try Self.makePipe()
+      if pipesErrors { errors = try Self.makePipe() }
     } catch {
-      close(toChild.read)
-      close(toChild.write)
+      for end in [toChild.read, toChild.write, fromChild.read, fromChild.write] where end >= 0 { close(end) }
       throw error
     }
     let (error, pid) = OwnChildren.start {
       Self.spawn(
         path, arguments, input: toChild.read, output: fromChild.write, leadsGroup: leadsGroup, environment,
-        joinsErrors: joinsErrors)
+        errors: joinsErrors ? fromChild.write : errors.write)
     }
     close(toChild.read)
     close(fromChild.write)
+    if pipesErrors { close(errors.write) }
     guard error == 0 else {
+      if pipesErrors { close(errors.read) }
       close(toChild.write)
       close(fromChild.read)
       throw SystemFailure(call: "starting \(path)", error: error)
     }
     _ = fcntl(toChild.write, F_SETFL, O_NONBLOCK)
     _ = fcntl(fromChild.read, F_SETFL, O_NONBLOCK)
-    return ChildProcess(pid: pid, input: toChild.write, output: fromChild.read, leadsGroup: leadsGroup)
+    if pipesErrors { _ = fcntl(errors.read, F_SETFL, O_NONBLOCK) }
+    return ChildProcess(
+      pid: pid, input: toChild.write, output: fromChild.read, errors: errors.read, leadsGroup: leadsGroup)
   }
 
-  private init(pid: pid_t, input: Int32, output: Int32, leadsGroup: Bool) {
+  private init(pid: pid_t, input: Int32, output: Int32, errors: Int32, leadsGroup: Bool) {
+    self.errors = errors
     (self.pid, self.input, self.output, self.leadsGroup) = (pid, input, output, leadsGroup)
   }
 
   deinit {
     closeInput()
     closeOutput()
+    if errors >= 0 { close(errors) }
   }
 
   /// Whether bytes wait to be written.
@@ -125,10 +134,20 @@ package final class ChildProcess {
   }
 
   /// Reads what is there, once.
-  package func readBytes() -> [UInt8] {
+  package func readBytes() -> [UInt8] { Self.readOnce(&output) }
+
+  /// Reads what is in the pipe from its standard error, once.
+  func readErrors() -> [UInt8] { Self.readOnce(&errors) }
+
+  /// Reads from a pipe, and closes it at its end.
+  private static func readOnce(_ pipe: inout Int32) -> [UInt8] {
+    guard pipe >= 0 else { return [] }
     var bytes = [UInt8](repeating: 0, count: Self.bufferLimit)
-    let count = bytes.withUnsafeMutableBytes { read(output, $0.baseAddress, $0.count) }
-    if count == 0 || (count < 0 && errno != EAGAIN && errno != EINTR) { closeOutput() }
+    let count = bytes.withUnsafeMutableBytes { read(pipe, $0.baseAddress, $0.count) }
+    if count == 0 || (count < 0 && errno != EAGAIN && errno != EINTR) {
+      close(pipe)
+      pipe = -1
+    }
     bytes.removeLast(Self.bufferLimit - max(0, count))
     return bytes
   }
@@ -200,7 +219,7 @@ extension ChildProcess {
 
   private static func spawn(
     _ path: String, _ arguments: [String], input: Int32, output: Int32, leadsGroup: Bool,
-    _ environment: [String: String], joinsErrors: Bool
+    _ environment: [String: String], errors: Int32
   ) -> (error: Int32, pid: pid_t) {
     #if canImport(Darwin)
       var actions: posix_spawn_file_actions_t?
@@ -213,7 +232,7 @@ extension ChildProcess {
     defer { posix_spawn_file_actions_destroy(&actions) }
     posix_spawn_file_actions_adddup2(&actions, input, 0)
     posix_spawn_file_actions_adddup2(&actions, output, 1)
-    if joinsErrors { posix_spawn_file_actions_adddup2(&actions, output, 2) }
+    if errors >= 0 { posix_spawn_file_actions_adddup2(&actions, errors, 2) }
     posix_spawnattr_init(&attributes)
     defer { posix_spawnattr_destroy(&attributes) }
     // The child starts as a shell would start it: no signal blocked, and none ignored that this process ignores.

@@ -33,6 +33,7 @@ package struct KilledCommand {
   private func hasExited() -> Bool {
     // A survivor must not block on a full pipe.
     if child.output >= 0 { _ = child.readBytes() }
+    _ = child.readErrors()
     guard child.reap() else { return false }
     return kill(-child.pid, 0) != 0 && errno == ESRCH || hasOnlyZombies()
   }

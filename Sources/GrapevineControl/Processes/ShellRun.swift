@@ -62,12 +62,14 @@ package struct ShellRun {
   ///   - input: Its standard input.
   ///   - killer: Lets another thread kill it.
   ///   - take: Receives its output, chunk by chunk.
+  ///   - takeErrors: Receives its standard error, chunk by chunk, instead of this process's standard error.
   ///   - didStart: Receives its process.
   ///   - didSurvive: Receives the command if it has failed and cannot be killed. Wait for its exit before you
   ///     run it again, so that hung processes do not pile up.
   package func run(
     _ input: [UInt8], killer: CommandKiller = CommandKiller(), take: ([UInt8]) -> Void,
-    didStart: (pid_t) -> Void = { _ in }, didSurvive: (KilledCommand) -> Void = { _ in }
+    takeErrors: (([UInt8]) -> Void)? = nil, didStart: (pid_t) -> Void = { _ in },
+    didSurvive: (KilledCommand) -> Void = { _ in }
   ) -> End {
     let start = MonotonicClock.now()
     var started: ChildProcess?
@@ -75,7 +77,7 @@ package struct ShellRun {
       try killer.admit { () throws(SystemFailure) -> pid_t in
         let child: ChildProcess = try ChildProcess.start(
           path: "/bin/sh", arguments: ["-c", Self.limit + command], leadsGroup: true,
-          environment: environment, joinsErrors: joinsErrors)
+          environment: environment, joinsErrors: joinsErrors, pipesErrors: takeErrors != nil)
         started = child
         return child.pid
       }
@@ -87,9 +89,13 @@ package struct ShellRun {
     guard let child = started else { return End(fault: "the program is stopping") }
     defer { killer.didEnd() }
     didStart(child.pid)
+    let deadline: Instant = patience.map { start + $0 } ?? .never
+    // After the killer's signal, too, processes of the command may have survived.
+    let reason: String? =
+      follow(child, input[...], until: deadline, take, takeErrors)
+      ?? (killer.isKilled ? "it was cancelled" : nil)
     let fault: String? =
-      follow(child, input[...], until: patience.map { start + $0 } ?? .never, take)
-      .map { kill(child, because: $0, didSurvive) } ?? (child.status == 0 ? nil : child.statusText)
+      reason.map { kill(child, because: $0, didSurvive) } ?? (child.status == 0 ? nil : child.statusText)
     // A shell reports the signal of its own child as an exit code above 128 (POSIX, Shell Command Language, 2.8.2).
     let isSignalled: Bool = [SIGTERM, SIGINT, SIGHUP, SIGKILL].contains {
       child.status == $0 || child.status == (128 + $0) << 8
@@ -101,7 +107,8 @@ package struct ShellRun {
 
   /// Feeds and reads the command until it exits, or until it must be killed. Then it returns the reason.
   private func follow(
-    _ child: ChildProcess, _ input: ArraySlice<UInt8>, until end: Instant, _ take: ([UInt8]) -> Void
+    _ child: ChildProcess, _ input: ArraySlice<UInt8>, until end: Instant, _ take: ([UInt8]) -> Void,
+    _ takeErrors: (([UInt8]) -> Void)?
   ) -> String? {
     var (input, printed, pause, lastReads) = (input, 0, Self.pauses.first, Self.lastReads)
     while true {
@@ -112,9 +119,11 @@ package struct ShellRun {
       let output = child.output >= 0 ? child.readBytes() : []
       printed += output.count
       if !output.isEmpty { take(output) }
+      let errors: [UInt8] = child.readErrors()
+      if !errors.isEmpty { takeErrors?(errors) }
       pause = output.isEmpty ? min(pause * 2, Self.pauses.last) : Self.pauses.first
       if hasEnded { lastReads -= 1 }
-      if hasEnded, output.isEmpty || lastReads == 0 { return nil }
+      if hasEnded, output.isEmpty && errors.isEmpty || lastReads == 0 { return nil }
       guard printed <= outputLimit else {
         child.closeOutput()
         return "it printed more than \(outputLimit) bytes"
@@ -138,9 +147,10 @@ package struct ShellRun {
   private func wait(for child: ChildProcess, _ milliseconds: Int32) {
     var ends = [
       pollfd(fd: child.output, events: Int16(POLLIN), revents: 0),
+      pollfd(fd: child.errors, events: Int16(POLLIN), revents: 0),
       pollfd(fd: child.hasOutgoing ? child.input : -1, events: Int16(POLLOUT), revents: 0),
     ]
-    _ = poll(&ends, 2, milliseconds)
+    _ = poll(&ends, 3, milliseconds)
   }
 
   /// Kills a command's process group. Returns the failure, in words.

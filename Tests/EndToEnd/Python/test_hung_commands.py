@@ -67,7 +67,7 @@ def test_a_daemon_of_a_killed_check_holds_back_no_check(bed: PythonBed) -> None:
 
 def test_requests_that_expire_behind_an_answer_that_cannot_be_killed_never_run(bed: PythonBed) -> None:
     require(*WITHOUT_KILL, "setpriv", "--reuid=65534", "true")
-    # Too much output triggers the kill sooner than the timeout of 30 s.
+    # Too much output triggers the kill sooner than the timeout of 60 s.
     flood: str = "setpriv --reuid=65534 sh -c 'head -c 2000000 /dev/zero; exec sleep 600'"
     command: str = f'q=$(cat); echo $q >>runs; [ $q != flood ] || {{ echo $$ >hung; exec {flood}; }}; echo ok'
     agent = bed.agent("--answer", command, wrapper=WITHOUT_KILL)
