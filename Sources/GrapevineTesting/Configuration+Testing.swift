@@ -9,6 +9,8 @@ extension GossipNode.Configuration {
   mutating func connect(to network: MemoryNetwork, port: UInt16, seeds: [UInt16]) {
     (self.network, bind, advertise) = (network, "0.0.0.0:\(port)", nil)
     contacts = seeds.map { MemoryNetwork.endpoint(port: $0).text }
+    // Without seeds, the node waits this long for the members in its data directory, none of which it can reach.
+    if seeds.isEmpty, dataDirectory != nil { core.joinTimeout.limit(to: .seconds(1)) }
   }
 
   /// Shortens the timers that detect a failure and repair a partition, all in the same proportion.

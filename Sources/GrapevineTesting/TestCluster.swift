@@ -45,6 +45,8 @@ public final class TestCluster: Sendable {
     let port: UInt16
     let configuration: GossipNode.Configuration
     let program: Program?
+    /// Whether the node started during a partition, so that the other sides may never have heard of it.
+    let hasStartedApart: Bool
     /// Nil while the node is being created.
     var node: GossipNode?
     var task: ProgramTask?
@@ -136,11 +138,13 @@ extension TestCluster {
   {
     let (port, earlier): (UInt16, [Slot]) = state.withLock { state in
       if port == nil { state.lastPort &+= 1 }
-      let slot = Slot(port: port ?? state.lastPort, configuration: original, program: program)
+      let slot = Slot(
+        port: port ?? state.lastPort, configuration: original, program: program,
+        hasStartedApart: !state.sides.isEmpty)
       state.slots.removeAll { $0.port == slot.port }
       defer { state.slots.append(slot) }
-      // An isolated member restarts on its own side. After the partition, the other side reconnects to it.
-      return (slot.port, state.slots.filter { port == nil || state.sides[$0.port] == state.sides[slot.port] })
+      // During a partition, a node joins or bootstraps its own side. `heal` introduces it to the other sides.
+      return (slot.port, state.slots.filter { state.sides[$0.port] == state.sides[slot.port] })
     }
     var seeds: [UInt16] = []
     for slot in earlier where await slot.node?.lifecycle != .destroyed { seeds.append(slot.port) }
@@ -172,6 +176,8 @@ extension TestCluster {
     let task: ProgramTask? = slot.program.map { ProgramTask($0, on: node) }
     update(slot.port) { $0.task = task }
     if task == nil { try await node.join() }
+    // The partition may have healed before the node could be introduced.
+    if slot.hasStartedApart { introduce(node) }
     let isKnown: Bool = try await poll(for: patience) {
       if let error = task?.takeError() { throw error }
       return await node.isReady ? await isKnownToOthers(node) : false
@@ -255,9 +261,38 @@ extension TestCluster {
   }
 
   /// Ends all partitions. The members reconnect shortly afterwards, and fetch the messages that they missed.
+  ///
+  /// This includes members that started or restarted during the partition.
   public func heal() {
     network.heal()
-    state.withLock { $0.sides = [:] }
+    let apart: [GossipNode] = state.withLock { state in
+      state.sides = [:]
+      return state.slots.filter(\.hasStartedApart).compactMap(\.node)
+    }
+    apart.forEach(introduce)
+  }
+
+  /// Connects a node to the running nodes that it does not know, as a seed list of all members would. Members that
+  /// know each other reconnect by themselves.
+  private func introduce(_ node: GossipNode) {
+    Task {
+      _ = await poll(for: patience) {
+        guard state.withLock({ $0.sides.isEmpty }), await node.lifecycle != .destroyed else { return true }
+        guard await node.lifecycle == .connected else { return false }
+        guard let stranger = await firstStranger(to: node) else { return true }
+        await node.meet([MemoryNetwork.endpoint(port: stranger.localEndpoint.port)])
+        try? await Task.sleep(for: .milliseconds(250))
+        return false
+      }
+    }
+  }
+
+  private func firstStranger(to node: GossipNode) async -> GossipNode? {
+    let known: Set<MemberID> = Set(await node.members.all.map(\.run))
+    for other in nodes where other !== node && !known.contains(other.identity) {
+      if await other.lifecycle == .connected { return other }
+    }
+    return nil
   }
 
   /// Makes a node lose the next `count` broadcasts that it would deliver.

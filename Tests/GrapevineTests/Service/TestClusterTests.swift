@@ -90,6 +90,44 @@ struct TestClusterTests {
     }
   }
 
+  @Test(arguments: [false, true])
+  func `members that start on both sides of a partition meet after it heals`(isNew: Bool) async throws {
+    try await withCluster { cluster in
+      var nodes: [GossipNode] = [try await cluster.start("first")]
+      if !isNew { nodes.append(try await cluster.start("second")) }
+      cluster.partition([nodes[0]])
+      for index in nodes.indices { nodes[index] = try await cluster.restart(nodes[index]) }
+      if isNew { nodes.append(try await cluster.start("second")) }
+      cluster.heal()
+      for node in nodes { #expect(await eventually { await node.members.living.count == 2 }) }
+    }
+  }
+
+  @Test func `programs with data directories restart after all have left`() async throws {
+    let directories: [TemporaryDirectory] = [try TemporaryDirectory(), try TemporaryDirectory()]
+    try await withCluster { cluster in
+      var nodes: [GossipNode] = []
+      for (name, directory) in zip(["first", "second"], directories) {
+        let configuration = GossipNode.Configuration(name: name, dataDirectory: directory.path)
+        nodes.append(try await cluster.start(configuration) { try await $0.run() })
+      }
+      for node in nodes { await node.leave() }
+      for index in nodes.indices { nodes[index] = try await cluster.restart(nodes[index]) }
+      for node in nodes { #expect(await eventually { await node.members.living.count == 2 }) }
+    }
+    withExtendedLifetime(directories) {}
+  }
+
+  @Test func `a request does not wait for a member that has crashed`() async throws {
+    try await withCluster { cluster in
+      let (asker, silent) = (try await cluster.start("asker"), try await cluster.start("silent"))
+      let answers: MemberAnswers = try await asker.ask("", within: .seconds(120))
+      await cluster.crash(silent)
+      let time: Duration = await ContinuousClock().measure { for await _ in answers {} }
+      #expect(time < .seconds(100) && answers.unanswered == [StableID(name: "silent")])
+    }
+  }
+
   @Test func `both sides notice a partition, and messages arrive after it heals`() async throws {
     try await withCluster { cluster in
       let service = Recorder()
