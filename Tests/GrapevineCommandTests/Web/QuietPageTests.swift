@@ -88,6 +88,21 @@ struct QuietPageTests {
     web.end()
   }
 
+  @Test func `an offer shows its role and its host by name, as text`() throws {
+    let page = try PlayedPage("merlot")
+    try page.run("member('<b>syrah', 'alive', { id: '00000000000000ab' })")
+    try page.run(
+      """
+      tuples = ['<i>cache', 'jobs/a/b'].map((role) => ({ key: `owners/${role}/00000000000000ab`, value: 'internal', ephemeral: true }))
+      """)
+    try page.run("press('[role=tab]', 'Tuples')")
+    for text in ["role <i>cache", "job a/b", "hosted by <b>syrah"] {
+      #expect(try page.shows(text, in: "#tuple-list"))
+    }
+    #expect(try page.text("document.querySelector('#tuple-list').innerText.includes('internal')") == "false")
+    page.end()
+  }
+
   @Test("a click shows a long value in full, with its size")
   func value() throws {
     let page = try PlayedPage("merlot")

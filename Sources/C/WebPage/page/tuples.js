@@ -6,6 +6,9 @@ import { ago, bytes, count, number, oneLine } from "./words.js";
 
 const GONE = { removed: "removed", expired: "TTL expired", departed: "its writer is gone" };
 
+/** The key with which a member offers a role: the role, and the member's id. The value is internal. */
+const OFFER = /^owners\/(.+)\/([0-9a-f]{16})$/s;
+
 /** How long a change stands out, and a removed tuple stays in the list, in milliseconds. */
 const FRESH = 30_000;
 
@@ -68,7 +71,8 @@ export class Tuples {
     const byKey = (one, other) => (keyOf(one) < keyOf(other) ? -1 : 1);
     const all = [...this.map.values()].sort((one, other) => order(one, other) || byKey(one, other));
     const wanted = this.wanted().toLowerCase();
-    const found = all.filter((tuple) => keyOf(tuple).toLowerCase().includes(wanted));
+    const texts = (tuple) => [keyOf(tuple), ...Object.values(this.offer(tuple) ?? {})];
+    const found = all.filter((tuple) => texts(tuple).some((text) => text.toLowerCase().includes(wanted)));
     const none = this.total > all.length ? "No key has this prefix." : "No key contains this text.";
     this.list.empty = wanted ? none : "There are no tuples.";
     this.list.show(found, this.map.get(this.chosen));
@@ -109,9 +113,20 @@ export class Tuples {
     return button;
   }
 
+  /** The role and the host of a tuple with which a member offers a role, in words; null for other tuples. */
+  offer(tuple) {
+    const [, role, id] = tuple.key?.match(OFFER) ?? [];
+    // The report of a removal does not say whether the tuple was ephemeral.
+    if (!role || !(tuple.ephemeral || tuple.gone)) return null;
+    const name = role.startsWith("jobs/") ? `job ${role.slice("jobs/".length)}` : `role ${role}`;
+    return { role: name, host: `${tuple.gone ? "no longer " : ""}hosted by ${this.cluster.members.get(id)?.name ?? id}` };
+  }
+
   fill([name, text, note], tuple, row) {
-    write(name, oneLine(keyOf(tuple), 120));
-    write(text, tuple.gone ?? (isWhole(tuple) ? oneLine(valueOf(tuple)) : bytes(tuple.bytes)));
+    const offer = this.offer(tuple);
+    write(name, oneLine(offer?.role ?? keyOf(tuple), 120));
+    if (offer) write(text, oneLine(offer.host));
+    else write(text, tuple.gone ?? (isWhole(tuple) ? oneLine(valueOf(tuple)) : bytes(tuple.bytes)));
     write(note, tuple.changed ? ago(this.cluster.now() - tuple.changed) : "");
     row.classList.toggle("fresh", this.cluster.now() - tuple.changed < 2000);
     row.classList.toggle("gone", Boolean(tuple.gone));
@@ -121,6 +136,8 @@ export class Tuples {
   async read(tuple) {
     const key = keyOf(tuple);
     this.chosen = key;
+    const offer = this.offer(tuple);
+    if (offer) return this.write(tuple, `${offer.role}, ${offer.host}`);
     this.write(tuple, isWhole(tuple) ? valueOf(tuple) : "…");
     if (isWhole(tuple)) return;
     const question = tuple.key === undefined ? `keyHex=${tuple.keyHex}` : `key=${encodeURIComponent(tuple.key)}`;
