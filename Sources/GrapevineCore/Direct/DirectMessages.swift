@@ -241,6 +241,8 @@ extension DirectMessages {
   /// Returns the conversation with the present run of a member, and begins it when there is none.
   mutating func place(of member: MemberEntry, now: Instant) -> Int? {
     if let place = conversations.find(member.run) {
+      // The id of a node without a name changes with its address.
+      if member.run == run { conversations[place].id = member.id }
       guard conversations[place].id == member.id else { return nil }
       conversations[place].endpoint = member.endpoint
       return place
@@ -299,6 +301,7 @@ extension DirectMessages {
 
   /// Updates the address of a conversation, and returns whether the run at its other end is alive.
   func follow(_ place: Int, _ members: borrowing MemberTable) -> Bool {
+    guard conversations[place].run != run else { return true }
     guard let member = members.find(conversations[place].id), members[member].run == conversations[place].run,
       members[member].isLiving
     else { return false }

@@ -96,11 +96,6 @@ extension Node {
   /// Stops sending a long message to one member. It has no outcome, and may have arrived.
   package mutating func cancelLongDirect(_ token: UInt64) { direct.endUpload(ofMessage: token) }
 
-  /// Whether a question of another member is unanswered and has not timed out.
-  package func isOpen(question: UInt64, now: Instant) -> Bool {
-    direct.calls.question(question, now: now) != nil
-  }
-
   /// Answers a question of another member, once.
   ///
   /// - Parameters:
@@ -210,7 +205,11 @@ extension Node {
 
   /// Returns a living member, which may be this node.
   func recipient(_ id: StableID) throws(DirectError) -> MemberEntry {
-    id.value == membership.own.id ? member(at: MemberTable.own) : try livingMember(id)
+    guard id.value == membership.own.id else { return try livingMember(id) }
+    // The table lacks this node until it knows its address.
+    var own = MemberEntry()
+    (own.id, own.run) = (id.value, identity.value)
+    return own
   }
 
   /// Returns a member, with the address to send to.
