@@ -63,6 +63,7 @@ public actor GossipNode {
 
   /// The id of this instance of the node. It changes with every restart, unlike ``id``.
   public nonisolated let identity: MemberID
+  nonisolated let endedConnections: EndedConnections = EndedConnections()
   /// The address that the node is bound to. If you bound to port 0, it contains the port that was picked.
   public nonisolated let localEndpoint: Endpoint
   /// The maximum payload size, in bytes, of an unordered broadcast that fits into one datagram. Larger
