@@ -10,15 +10,18 @@ from typing import Generic, Literal
 from . import _node
 from ._blocking import BlockingRunner, finish
 from ._feeds import Change, Event
-from ._node import TIMEOUT, AsyncNode
+from ._node import AsyncNode
+from ._presence import AsyncConnection, AsyncPresence, Metadata, PresenceChange
 from ._protocol import (
     ConditionFailed, Data, Entry, Error, Incomplete, Key, Loss, Member, Message, Question, Truncated,
     Unavailable, Unconfirmed)
+from ._runner import TIMEOUT
 from ._streams import AsyncStream, Mirror
 
 __all__ = [
-    "Change", "ConditionFailed", "Entry", "Error", "Incomplete", "Loss", "Member", "Message", "Mirror",
-    "Node", "Question", "Stream", "Truncated", "Unavailable", "Unconfirmed", "connect", "start",
+    "Change", "ConditionFailed", "Connection", "Entry", "Error", "Incomplete", "Loss", "Member", "Message",
+    "Mirror", "Node", "Presence", "PresenceChange", "Question", "Stream", "Truncated", "Unavailable",
+    "Unconfirmed", "connect", "start",
 ]
 
 __version__: str = "0.10.0"
@@ -55,6 +58,52 @@ class Stream(Generic[Event]):
 
     def __exit__(self, *_: object) -> None:
         self.close()
+
+
+class Connection:
+    """One connection of a user to a room, such as a browser tab.
+
+    It ends at `untrack`, at the end of a `with` block, once nothing refers to it, and with its process.
+    In a fork, its methods do nothing.
+    """
+
+    def __init__(self, inner: AsyncConnection) -> None:
+        self._inner: AsyncConnection = inner
+
+    def update(self, metadata: Mapping[str, str], *, timeout: float | None = TIMEOUT) -> None:
+        """Replaces the metadata of this connection. After `untrack`, it does nothing."""
+        finish(self._inner.update(metadata, timeout=timeout))
+
+    def untrack(self, *, timeout: float | None = TIMEOUT) -> None:
+        """Ends the connection. If the agent does not confirm that in time, it ends in the background."""
+        finish(self._inner.untrack(timeout=timeout))
+
+    def __enter__(self) -> "Connection":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.untrack()
+
+
+class Presence:
+    """The users who are online in a room, on all members."""
+
+    def __init__(self, inner: AsyncPresence) -> None:
+        self._inner: AsyncPresence = inner
+
+    def track(
+        self, user: str, metadata: Mapping[str, str] | None = None, *, timeout: float | None = TIMEOUT
+    ) -> Connection:
+        """Adds a connection of a user. Keep the result for as long as the user is connected."""
+        return Connection(finish(self._inner.track(user, metadata, timeout=timeout)))
+
+    def changes(self, *, timeout: float | None = TIMEOUT) -> Stream[PresenceChange]:
+        """Returns "joined" for each user who is online, and then all changes."""
+        return Stream(finish(self._inner.changes(timeout=timeout)))
+
+    def list(self, *, timeout: float | None = TIMEOUT) -> dict[str, Metadata]:
+        """Returns the users who are online, sorted by name, with the metadata of each connection."""
+        return finish(self._inner.list(timeout=timeout))
 
 
 class Node:
@@ -170,6 +219,14 @@ class Node:
     def mirror(self, prefix: Data = "", *, timeout: float | None = TIMEOUT) -> Mirror:
         """Returns a mapping of the tuples below a prefix, which follows their changes."""
         return finish(self._inner.mirror(prefix, timeout=timeout))
+
+    def presence(self, room: str) -> Presence:
+        """Returns the presence list of a room, whose name may be any text."""
+        return Presence(self._inner.presence(room))
+
+    def watch_presence(self, *, timeout: float | None = TIMEOUT) -> Stream[PresenceChange]:
+        """Returns "joined" for each user of every room, and then all changes."""
+        return Stream(finish(self._inner.watch_presence(timeout=timeout)))
 
     def members(self, *, timeout: float | None = TIMEOUT) -> list[Member]:
         """Returns the living members."""

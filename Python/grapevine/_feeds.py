@@ -41,6 +41,9 @@ class Feed(Generic[Event]):
     def take(self, line: Line) -> None:
         self.is_current = self.is_current or "end" in line
 
+    def flush(self) -> None:
+        """Handles the end of the lines that have arrived together."""
+
     def interrupt(self, is_fork: bool = False) -> None:
         """Handles the end of the connection."""
         self.is_current = False

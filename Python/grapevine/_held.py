@@ -46,6 +46,8 @@ class HeldTuples:
         self._missing: set[str] = set()
         # The writes of calls, also of interrupted ones, which a later write of the key must not pass.
         self._begun: dict[int, _Write] = {}
+        # Keys that `restore` removes.
+        self._abandoned: deque[str] = deque()
 
     @property
     def _pending(self) -> deque[_Write]:
@@ -74,6 +76,10 @@ class HeldTuples:
         if key in self._values:
             self._values[key] = None
 
+    def abandon(self, key: str) -> None:
+        """Has the next `restore` remove a tuple. It takes no lock, so a finalizer may call it."""
+        self._abandoned.append(key)
+
     async def write(self, key: str, request: bytes, held: bytes | None, deadline: float) -> Line:
         """Sends a write or a removal, after all earlier ones. `held` is the value if it is ephemeral."""
         write = _Write(key, request, held, {})
@@ -93,9 +99,28 @@ class HeldTuples:
         return protocol.checked([write.answer])
 
     async def restore(self, deadline: float) -> None:
-        """Writes the tuples again if the connection was lost."""
+        """Writes the tuples again if the connection was lost, and removes the abandoned tuples."""
+        await self._remove_abandoned(deadline)
         if not self.is_empty:
             await self._run([], deadline)
+
+    async def _remove_abandoned(self, deadline: float) -> None:
+        """Each key stays in the queue until the agent has confirmed its removal, or it is no longer held."""
+        count: int = len(self._abandoned)
+        held: set[str] = self.keys() if count else set()
+        for key in self._abandoned.copy():
+            self.forget(key)
+        for start in range(0, count, _BATCH):
+            keys: list[str] = [self._abandoned[index] for index in range(min(_BATCH, count - start))]
+            writes: list[_Write] = [
+                _Write(key, protocol.request("tuple-remove", key, "no-wait"), None, {})
+                for key in keys if key in held]
+            if writes:
+                await self._run(writes, deadline)
+            for write in writes:
+                protocol.checked([write.answer])
+            for _ in keys:
+                self._abandoned.popleft()
 
     async def _run(self, writes: list[_Write], deadline: float) -> None:
         def is_wanted() -> bool:

@@ -15,16 +15,15 @@ from ._followers import Follower, Followers
 from ._held import HeldTuples
 from ._keeper import CHECK_TIMEOUT, Keeper
 from ._link import Link, log
+from ._presence import AsyncPresence, PresenceChange, PresenceFeed
 from ._protocol import (
     Answer, Data, Entry, Error, Key, Line, Loss, Member, Message, Question, Unavailable, Unconfirmed)
-from ._runner import Runner, deadline_after
+from ._runner import TIMEOUT, Runner, deadline_after
 from ._streams import AsyncStream, Mirror
 
 if TYPE_CHECKING:
     from ._process import AgentProcess
 
-# The default timeout in seconds. Chosen here: as long as the packaged service takes for several restarts.
-TIMEOUT: float = 30
 # Seconds that `close` waits for woken readers. Chosen here: one on a stopped event loop never comes.
 _RELEASE_TIMEOUT: float = 2
 
@@ -257,6 +256,16 @@ class AsyncNode:
         mirror: Mirror = Mirror(stream, watch, self._is_doubtful)
         self.follow(stream, lambda _: None)
         return mirror
+
+    # Presence.
+
+    def presence(self, room: str) -> AsyncPresence:
+        """Returns the presence list of a room, whose name may be any text."""
+        return AsyncPresence(self, room)
+
+    async def watch_presence(self, *, timeout: float | None = TIMEOUT) -> AsyncStream[PresenceChange]:
+        """Returns "joined" for each user of every room, and then all changes."""
+        return await self._stream(PresenceFeed(None), timeout)
 
     # Members.
 

@@ -15,6 +15,9 @@ from ._clock import monotonic
 Result = TypeVar("Result")
 Work = Callable[[], Coroutine[Any, Any, None]]
 
+# The default timeout in seconds. Chosen here: as long as the packaged service takes for several restarts.
+TIMEOUT: float = 30
+
 # For sections that never wait. gevent does not replace this lock, and its own can hang between threads.
 native_lock: "Callable[[], threading.RLock]" = getattr(_thread, "RLock")
 

@@ -103,6 +103,7 @@ class AsyncStream(Generic[Event]):
                 if "cutOff" in line and isinstance(self._feed, Watch):
                     self._link.warn_if_cut_off(line)
                 self._has_begun = self._has_begun or self._feed.is_current
+            self._feed.flush()
             connection.did_handle()
         except Silent:
             if not self._has_begun:

@@ -13,11 +13,12 @@ from typing import Any
 from . import _node
 from ._clock import monotonic
 from ._link import log
-from ._node import TIMEOUT, AsyncNode
-from ._runner import Bell, Result, Work
+from ._node import AsyncNode
+from ._presence import AsyncConnection, AsyncPresence
+from ._runner import TIMEOUT, Bell, Result, Work
 from ._streams import AsyncStream
 
-__all__ = ["AsyncNode", "AsyncStream", "connect", "start"]
+__all__ = ["AsyncConnection", "AsyncNode", "AsyncPresence", "AsyncStream", "connect", "start"]
 
 
 def _settle(future: asyncio.Future[bool], result: bool) -> None:
