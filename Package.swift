@@ -260,6 +260,7 @@ let package = Package(
     .executableTarget(name: "Settings", dependencies: library, path: "Examples/Settings"),
     .executableTarget(
       name: "CacheServer", dependencies: library + ["GrapevineServer"], path: "Examples/CacheServer"),
+    .executableTarget(name: "RateLimiter", dependencies: library, path: "Examples/RateLimiter"),
     .executableTarget(
       name: "Workers", dependencies: library + ["GrapevineActors"], path: "Examples/Workers"),
     .executableTarget(
@@ -289,6 +290,7 @@ let package = Package(
       dependencies: ["TestSupport", "GrapevineTesting", "Grapevine", "GrapevineCore", "GrapevineTransport"],
       swiftSettings: settings),
     .testTarget(name: "CacheServerTests", dependencies: ["CacheServer", "GrapevineTesting"]),
+    .testTarget(name: "RateLimiterTests", dependencies: ["RateLimiter", "Grapevine", "GrapevineTesting"]),
     .testTarget(
       name: "OwnerSimulationTests", dependencies: library + ["TestBasics"], swiftSettings: settings),
     .testTarget(

@@ -2,7 +2,7 @@
 
 PREFIX ?= /usr/local
 COMMANDS := grapevine grapevine-web grapevine-simulate grapevine-zgossip $(if $(LINUX),grapevine-bench)
-EXAMPLES := Hello Chat Services Settings CacheServer Workers Rooms Auctions OwnLoop
+EXAMPLES := Hello Chat Services Settings CacheServer RateLimiter Workers Rooms Auctions OwnLoop
 
 # What `install` builds and installs, and the packages that each part needs.
 PARTS ?= $(filter-out grapevine-bench,$(COMMANDS)) $(if $(LINUX),libpittacus)

@@ -59,16 +59,18 @@ do {
 }
 print("Others join with: swift run Rooms NAME 127.0.0.1:\(node.localEndpoint.port)")
 
-// Presence: an ephemeral tuple vanishes with its member.
-try await node.tuples.publish("online/\(user)", "", lifetime: .ephemeral)
+// A user who runs this program twice is online until both programs have exited.
+let online: GossipNode.Presence = node.presence("online")
+let connection: GossipNode.Presence.Connection = try await online.track(user)
 
-try await withThrowingDiscardingTaskGroup { [node, rooms] group in
+try await withThrowingDiscardingTaskGroup { [node, rooms, online, connection] group in
   group.addTask { [posts] in
     for await post in posts where !post.isHistory { print(String(decoding: post.payload, as: UTF8.self)) }
   }
   group.addTask {
-    for await case .changed(let change) in await node.tuples.watch(.prefix("online/")) {
-      print(change.key, change.isPresent ? "came" : "went")
+    for await change in await online.changes() {
+      if case .joined(let user) = change { print(user.name, "is online") }
+      if case .left(let user) = change { print(user.name, "has left") }
     }
   }
   group.addTask { for await notice in node.notices { print("notice:", notice) } }
@@ -87,5 +89,6 @@ try await withThrowingDiscardingTaskGroup { [node, rooms] group in
     // A post that throws may have been committed anyway; Docs/stored-state.md shows when a retry is safe.
     do { try await rooms[words[0]].post("\(user): \(words[1])") } catch { print("not confirmed: \(error)") }
   }
+  await connection.untrack()
   await node.leave()  // hands over the rooms and the job
 }

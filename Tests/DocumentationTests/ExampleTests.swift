@@ -126,7 +126,7 @@ import Testing
       let (output, _, code) = stranger.program.finish()
       #expect(code == 1 && output.contains("another store"))
       let bob = try Example("Rooms", "bob", address, environment: file)
-      ann.shows("online/bob came")
+      ann.shows("bob is online")
       ann.end()
       bob.shows("the nightly job runs here")
       bob.type("lobby anybody?")
