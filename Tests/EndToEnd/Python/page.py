@@ -36,9 +36,11 @@ def main():
             run(with_asyncio)
             flags, presence, shop = run(flags), run(presence), run(shop)
             other.put("flags/checkout", "on")
-            keys, online = [presence["log_in"]("ann") for _ in range(2)], other.mirror("online/ann/")
+            online = other.mirror("presence/")
+            for socket_id in "1", "2":
+                presence["on_connect"](socket_id, "ann")
             until(lambda: flags["is_on"]("checkout") and len(online) == 2)
-            presence["log_out"](keys[0])
+            presence["on_disconnect"]("1")
             assert presence["is_online"]("ann") and not presence["is_online"]("bob")
             until(lambda: len(online) == 1)
             until(lambda: shop["cached"]("price", lambda _: 1) == shop["cached"]("price", lambda _: 2))
