@@ -27,7 +27,9 @@ struct PresenceTests {
     }
   }
 
-  @Test func `a user is online until the last connection ends, and the leave carries the metadata`() async throws {
+  @Test func `a user is online until the last connection ends, and the leave carries the metadata`()
+    async throws
+  {
     try await withTestCluster { cluster in
       let here: Room = try await cluster.start("a").presence("lobby")
       let there: Room = try await cluster.start("b").presence("lobby")
@@ -49,13 +51,18 @@ struct PresenceTests {
   }
 
   @Test func `rooms and users may have any name, and are told apart by their bytes`() async throws {
-    let texts: [String] = ["", "/", "a", "a/", "a/b", "\0", "\u{e9}", "e\u{301}", "\u{301}", "1:a,", String(repeating: "x", count: 999)]
+    let texts: [String] = [
+      "", "/", "a", "a/", "a/b", "\0", "\u{e9}", "e\u{301}", "\u{301}", "1:a,",
+      String(repeating: "x", count: 999),
+    ]
     let sorted: [[UInt8]] = texts.map { Array($0.utf8) }.sorted { $0.lexicographicallyPrecedes($1) }
     try await withTestCluster { cluster in
       let node: GossipNode = try await cluster.start("a")
       var connections: [Room.Connection] = []
       for (index, room) in texts.enumerated() {
-        for user in texts { connections.append(try await node.presence(room).track(user, metadata: ["room": "\(index)"])) }
+        for user in texts {
+          connections.append(try await node.presence(room).track(user, metadata: ["room": "\(index)"]))
+        }
       }
       for (index, room) in texts.enumerated() {
         let users: [Room.User] = await node.presence(room).list()
@@ -74,7 +81,10 @@ struct PresenceTests {
     #expect(value == Array("5:lobby,4:zo\u{eb},6:status,4:away,3:tab,1:1,".utf8))
   }
 
-  @Test(arguments: ["", "5:lobby,", "5:other,1:a,", "5:lobby,1:a", "5:lobby,2:a,", "5:lobby,1:a,1:k,", "5:lobby,:,", "5:lobby,+1:a,", "5:lobby,99999999999999999999:a,", "5"])
+  @Test(arguments: [
+    "", "5:lobby,", "5:other,1:a,", "5:lobby,1:a", "5:lobby,2:a,", "5:lobby,1:a,1:k,", "5:lobby,:,",
+    "5:lobby,+1:a,", "5:lobby,99999999999999999999:a,", "5",
+  ])
   func `a malformed value, or that of another room, is ignored`(value: String) {
     #expect(PresenceFormat(room: "lobby").decode(Array(value.utf8)) == nil)
   }
@@ -115,14 +125,12 @@ struct PresenceTests {
   @Test func `ended connections do not fill the map, and a full map is an error`() async throws {
     try await withTestCluster { cluster in
       var configuration: GossipNode.Configuration = GossipNode.Configuration(name: "a")
-      configuration.core.tuples?.capacity = 64
+      configuration.core.tuples?.capacity = 100
       let room: Room = try await cluster.start(configuration).presence("lobby")
       for _ in 0..<500 { try await room.track("ann").untrack() }
       var connections: [Room.Connection] = []
-      await #expect(throws: TupleError.full) {
-        for _ in 0...64 { connections.append(try await room.track("ann")) }
-      }
-      #expect(connections.count > 32)
+      for _ in 0..<100 { connections.append(try await room.track("ann")) }
+      await #expect(throws: TupleError.full) { _ = try await room.track("ann") }
       for connection in connections { await connection.untrack() }
       try await waitFor([]) { await names(in: room) }
     }
