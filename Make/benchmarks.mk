@@ -23,6 +23,7 @@ bench-etcd: linux agent-packages  ## Measure: Measure tuples beside etcd (Linux;
 bench-python: linux agent-packages brokers  ## Measure: Measure the Python package and bulk operations beside Redis (Linux)
 	@Scripts/need python3 python3-redis
 	$(if $(BUILT),,$(RELEASE) --product grapevine)
+	PYTHONPATH=Tests/EndToEnd:Python /usr/bin/python3 -B Laboratory/Benchmarks/python/presence.py $(RELEASE_BIN)/grapevine .build/brokers
 	PYTHONPATH=Tests/EndToEnd:Python /usr/bin/python3 -B Laboratory/Benchmarks/python/beside_redis.py $(RELEASE_BIN)/grapevine .build/brokers
 
 BENCH_NETWORKS = $(if $(and $(LINUX),$(filter 0,$(shell id -u)),$(if $(BENCH_ARGUMENTS),,all)),$(MAKE) networks,\

@@ -77,7 +77,7 @@ struct Main {
       ("sealed.cost", SealedCostBenchmark.report), ("sealed.rate", SealedRateBenchmark.report),
       ("sealed.rotation", SealedRotationBenchmark.report), ("sealed.hostile", HostileBenchmark.report),
       ("large", LargeBenchmark.report), ("streams.rate", StreamBenchmark.rate),
-      ("streams.cluster", StreamBenchmark.cluster),
+      ("streams.cluster", StreamBenchmark.cluster), ("core.presence", PresenceBenchmark.report),
       ("actors.roundTrip", ActorBenchmark.roundTrip), ("actors.rate", ActorBenchmark.rate),
       ("actors.large", ActorBenchmark.large), ("actors.failure", ActorBenchmark.failure),
       ("actors.once", ActorChurn.report), ("actors.unused", ActorBenchmark.unused),
@@ -150,6 +150,7 @@ struct Main {
     case "role-fanout":
       guard let role = FanOutRole(words) else { throw usage }
       try await role.play()
+    case "role-presence": try await PresenceBenchmark.play()
     case "role-many": try await MemoryBenchmark.many()
     case _ where role.hasPrefix("role-sealed-"):
       guard try await SealedRoles.play(role, words) else { throw usage }
