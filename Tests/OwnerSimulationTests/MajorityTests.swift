@@ -124,8 +124,8 @@ struct MajorityTests {
       try world.start(clockError: 0, as: keepsNames ? member : nil)
       world.run(world.generator.next() % 2_000)
     }
-    heal(world)
-    #expect(world.isSettled && world.findings.overlapAt == nil)
+    world.run(30_000) { world.isWhole(hosts: 3) && world.runsEachKey }
+    #expect(world.runsEachKey && world.findings.overlapAt == nil)
   }
 
   @Test(arguments: ownerSeeds) func `another host replaces a sole host that has crashed`(seed: UInt64) throws
@@ -135,8 +135,8 @@ struct MajorityTests {
     // The replacement may start before the failure is detected.
     world.run(world.generator.next() % 12_000)
     try world.start(clockError: 0)
-    world.run(60_000) { world.isSettled }
-    #expect(world.isSettled)
+    world.run(60_000) { world.runsEachKey }
+    #expect(world.runsEachKey)
   }
 
   @Test(arguments: ownerSeeds)

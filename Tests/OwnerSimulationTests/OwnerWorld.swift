@@ -132,6 +132,11 @@ final class OwnerWorld {
     }
   }
 
+  /// Whether each key has one instance. Its term may be lower than that of a host that it never heard of.
+  var runsEachKey: Bool {
+    Self.keys.allSatisfy { key in members.count { $0.instances[key]?.endsAt == .never } == 1 }
+  }
+
   /// Whether all members know so many hosts.
   func isWhole(hosts: Int) -> Bool {
     members.allSatisfy { $0.ownership.placement.members.count == hosts && !$0.ownership.isCutOff }

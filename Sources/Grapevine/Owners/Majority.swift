@@ -55,7 +55,7 @@ struct Majority {
       .map { ($0.owner.id, $0.record.roster?.toggling(hosts)) }
     for case (_, let other?) in confirmers { roster.merge(other) }
     if roster.epoch == 0 { roster.presume(Set(offers.filter { $0.record.agreed != 0 }.map(\.owner.id))) }
-    removeDeparted(since: former, isRunning: isHeard && isPresent, node, now: now)
+    removeDeparted(since: former, node, now: now)
     // A role's only host has failed before it noticed its replacement. Nobody is left who could admit the new host.
     if roster.epoch == 0, roster.possible.count == 1, roster.possible.isDisjoint(with: hosts) {
       roster = Roster()
@@ -81,12 +81,13 @@ struct Majority {
 
   /// Removes the voters that cannot be running keys on the other side of a partition.
   ///
-  /// When a partition heals, news of members arrives before their records. So a paused host waits before it removes voters that
-  /// have left, because they may have replacements. It waits much longer for a living voter whose offer it did not see end.
+  /// A voter whose offer ends while it is reachable is removed at once. Otherwise this host waits, because news of members
+  /// arrives before their records when a partition heals: a voter that has left may have a replacement, and a living voter may
+  /// still be a host.
   ///
   /// - Parameter former: The hosts of the previous view.
   private mutating func removeDeparted(
-    since former: Set<StableID>, isRunning: Bool, _ node: borrowing Node, now: Instant
+    since former: Set<StableID>, _ node: borrowing Node, now: Instant
   ) {
     let limit: Nanoseconds = node.configuration.membership?.absenceLimit ?? 0
     let before: [StableID: Instant] = exchange(&removals, with: [:])
@@ -98,10 +99,10 @@ struct Majority {
       let wait: Nanoseconds
       switch status {
       case .failed: continue
-      case .left: wait = isRunning ? 0 : 3 * limit
-      case .alive, .suspect: wait = former.contains(id) ? 0 : 20 * limit
+      case .left: wait = 3 * limit
+      case .alive, .suspect: wait = 20 * limit
       }
-      let at: Instant = min(before[id] ?? .never, now + wait)
+      let at: Instant = former.contains(id) ? now : min(before[id] ?? .never, now + wait)
       removals[id] = at
       if now >= at { roster.remove(id) }
     }
