@@ -62,6 +62,8 @@ actor Agent {
   nonisolated let control = Mutex<ControlSocket?>(nil)
   /// The server for Redis clients; nil without `--redis`.
   nonisolated let redis: Mutex<AgentRedis?> = Mutex(nil)
+  /// The clients that call or serve roles; nil without a control socket.
+  nonisolated let roleRequests: Mutex<RoleRequests?> = Mutex(nil)
   private var readers: [Task<Void, Never>] = []
   /// The commands that run for events.
   nonisolated let handlers: Handlers
@@ -308,10 +310,8 @@ actor Agent {
   private func tellReadiness(of node: GossipNode) async {
     guard await node.waitUntilReady() else { return }
     handlers.didBecomeReady()
-    var rules: RoleRules = RoleRules()
-    rules.isAdvisory = true
     for name in options.roles {
-      do { try await node.role(name).offerOrDefer(rules, store: nil) } catch {
+      do { try await node.role(name).offerOrDefer(.ofAgent, store: nil) } catch {
         log.write(.error, "the role \(quoted(name)) is not offered: \(error)")
       }
     }
@@ -341,12 +341,13 @@ actor Agent {
   /// Returns when the node has left.
   func leave() async { if let node = reachable.withLock({ $0 }) { _ = await part(node).value } }
 
-  /// Waits for running commands, sends the messages queued by rate limits, and leaves. Later calls wait for
+  /// Waits for running requests and commands, sends the messages queued by rate limits, and leaves. Later calls wait for
   /// the first.
   nonisolated func part(_ node: GossipNode) -> Task<Farewell, Never> {
     parting.withLock { task in
       if let task { return task }
       let new = Task(executorPreference: node.executor) { [log, handlers] in
+        await self.roleRequests.withLock { $0 }?.drain()
         await self.redis.withLock { $0 }?.service.stop()
         await node.flushBroadcasts()
         await handlers.stop()

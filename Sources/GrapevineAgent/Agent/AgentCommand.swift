@@ -425,7 +425,8 @@ package enum AgentCommand {
     // an unread output can block it.
     let handover = agent.isLimited.withLock { $0 } ? Agent.longestHandover : .zero
     let tuples = options.node.core.tuples?.handoverTimeout ?? .zero
-    let limit = options.node.core.leaveTimeout * 2 + .seconds(2) + handover + tuples + Handlers.stopLimit
+    let running: Duration = RoleRequests.stopLimit + Handlers.stopLimit
+    let limit = options.node.core.leaveTimeout * 2 + .seconds(2) + handover + tuples + running
     let isInterrupted =
       Signals.waitForSecond(limit: limit) != nil || waitForHandover(of: agent, options.node.core.leaveLimit)
     agent.removeSockets()

@@ -18,11 +18,15 @@ extension Agent {
       guard let socket = try openControl(node) else { return }
       control.withLock { $0 = socket }
       let held: HeldTuples = HeldTuples()
+      let loop: EventLoop = try EventLoop(name: "control")
+      let roles: RoleRequests = RoleRequests(of: node, on: loop, standingOffers: options.roles)
+      roleRequests.withLock { $0 = roles }
       let requests = ControlRequest.all(
         of: node, options.node, tuples: options.node.core.tuples, keys: keys, policy: options.keptPolicy,
         tags: tags,
         listeners: listeners, redis: redis.withLock { $0 }, held: held, reloads: reloads,
         status: AgentStatus(isStopping: { self.isStopping }, pageURL: { self.pageURL.withLock { $0 } }),
+        roles: roles, standingOffers: options.roles,
         // Sends a signal, so that the agent has a single shutdown path.
         part: {
           self.partNow()
@@ -31,7 +35,8 @@ extension Agent {
       let admitsGroup: Bool = options.admittedGroup != nil
       try await ControlServer(
         socket, requests: requests, restricts: { admitsGroup && !AdmittedGroup.isPrivileged($0) },
-        didClose: { await held.release($0, at: node) }, renew: { [weak self] in self?.renewControl(node) }
+        didClose: { await held.release($0, at: node) }, loop: loop,
+        renew: { [weak self] in self?.renewControl(node) }
       ).start()
     } catch {
       removeControl()

@@ -12,7 +12,8 @@ struct AdmittedGroup: Equatable, Sendable {
   static let requests: Set<String> = [
     "keep-open", "health", "events", "members", "watch", "near", "rtt", "owner", "broadcast", "send",
     "listen",
-    "ask", "question", "answer", "tuple-get", "tuple-put", "tuple-remove", "tuple-list", "tuple-watch",
+    "ask", "question", "answer", "requests", "serve", "tuple-get", "tuple-put", "tuple-remove", "tuple-list",
+    "tuple-watch",
     "tuple-count",
   ]
 

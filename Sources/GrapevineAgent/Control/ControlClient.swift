@@ -57,6 +57,10 @@ final class ControlClient {
   var reports: (@Sendable () -> [UInt8])?
   /// The waiting writer; it learns whether the client is still connected.
   var waiter: UnsafeContinuation<Bool, Never>?
+  /// Whether its answer reads all further input itself, with `ControlServer.receive`.
+  var isDuplex: Bool = false
+  /// That answer, while it waits for input.
+  var reader: UnsafeContinuation<Void, Never>?
   /// The events for which its descriptor is watched.
   var watched = (reads: true, writes: false)
 
@@ -89,6 +93,7 @@ final class ControlClient {
   /// The events to watch for. A disconnect is reported regardless.
   var interest: (reads: Bool, writes: Bool) {
     if case .value = stage { return (!hasEnded, isBlocked) }
+    if isDuplex { return (!hasEnded && input.count <= ControlServer.readAhead, isBlocked) }
     // Reading ahead saves two changes of the interest for each request.
     return (!hasEnded && (takesLine || isKeptOpen && input.count < ControlServer.readAhead), isBlocked)
   }

@@ -75,11 +75,12 @@ actor ControlServer {
   ///   - longLimit: Clients with long answers at once. Chosen here: half of the files that the process may open.
   ///   - restricts: Returns whether the client at a connection may send only the requests of `AdmittedGroup`.
   ///   - didClose: Releases what a connection that was kept open has held, once its last request has ended.
+  ///   - loop: The thread that the server shares with the actors behind its requests; nil for a new one.
   ///   - renew: Creates the socket again after it was removed; returns nil when that is not possible now.
   init(
     _ socket: ControlSocket, requests: [ControlRequest], patience: Nanoseconds = 10_000_000_000,
     longLimit: Int = OpenFiles.limit / 2, restricts: @escaping @Sendable (Int32) -> Bool = { _ in false },
-    didClose: @escaping @Sendable (_ client: Int) async -> Void = { _ in },
+    didClose: @escaping @Sendable (_ client: Int) async -> Void = { _ in }, loop: EventLoop? = nil,
     renew: @escaping @Sendable () -> ControlSocket? = { nil }
   ) throws(TransportError) {
     self.socket = socket
@@ -90,7 +91,7 @@ actor ControlServer {
     self.longLimit = longLimit
     self.renew = renew
     ready = try ReadyQueue()
-    loop = try EventLoop(name: "control")
+    if let loop { self.loop = loop } else { self.loop = try EventLoop(name: "control") }
   }
 
   /// Serves until `stop`.
@@ -274,6 +275,7 @@ extension ControlServer {
     tally(client, -1)
     client.answer?.cancel()
     client.waiter?.resume(returning: false)
+    client.reader.take()?.resume()
     // A connection that ends with bytes unread looks broken at the other end, which should read its answer.
     _ = scratch.withUnsafeMutableBytes { read(client.descriptor, $0.baseAddress, $0.count) }
     closeWatched(client.descriptor)
@@ -329,6 +331,10 @@ extension ControlServer {
 
   /// Handles a client's input, until an answer has begun or more bytes are needed.
   private func proceed(_ id: Int) {
+    if let client = clients[id], client.isDuplex {
+      if client.input.count > 0 || client.hasEnded { client.reader.take()?.resume() }
+      return
+    }
     takeValue(id)
     takeReports(id)
     while clients[id]?.takesLine == true, takeLine(id) {}
@@ -588,5 +594,35 @@ extension ControlServer {
       if !client.mayPause, count > 0 || client.deadline == .never { client.deadline = now + patience }
     }
     if client.isKeptOpen || !client.isIdle { changed.insert(id) }
+  }
+}
+
+// Answers that keep reading from their clients.
+extension ControlServer {
+  /// Returns the next bytes that a client has sent after its request; nil at the end of its input.
+  func receive(from id: Int) async throws -> [UInt8]? {
+    while let client = clients[id] {
+      client.isDuplex = true
+      changed.insert(id)
+      if client.input.count > 0 { return client.input.take(client.input.count) }
+      if client.hasEnded { return nil }
+      await withUnsafeContinuation { client.reader = $0 }
+    }
+    throw CancellationError()
+  }
+
+  /// Queues a line and its payload for the loop's next step, which writes all that is queued at once.
+  func queue(_ line: [UInt8], _ payload: [UInt8], to id: Int) {
+    guard let client = clients[id] else { return }
+    client.append(line)
+    client.append(payload)
+    changed.insert(id)
+  }
+
+  /// Reads nothing more from a client.
+  func endInput(of id: Int) {
+    guard let client = clients[id] else { return }
+    (client.input, client.hasEnded) = (ControlInput(), true)
+    changed.insert(id)
   }
 }

@@ -13,7 +13,7 @@ extension ControlRequest {
     of node: GossipNode, _ configuration: GossipNode.Configuration = .init(), tuples rules: TupleRules?,
     keys: ClusterKeys? = nil, policy: KeptPolicy = KeptPolicy(), tags: AgentTags? = nil, listeners: Listeners,
     redis: AgentRedis? = nil, held: HeldTuples = HeldTuples(), reloads: ReloadCounts = ReloadCounts(),
-    status: AgentStatus = AgentStatus(),
+    status: AgentStatus = AgentStatus(), roles: RoleRequests? = nil, standingOffers: [String] = [],
     part: @escaping @Sendable () async -> Farewell = { Farewell() }, end: @escaping @Sendable () -> Void = {}
   ) -> [ControlRequest] {
     let tags = tags ?? AgentTags(given: configuration.core.membership?.tags ?? [:])
@@ -29,10 +29,10 @@ extension ControlRequest {
       listen(listeners), events(listeners),
       Self.keys(keys, policy), clusterKeys(keys, of: node), links(of: node),
       info(node, configuration, listeners.handlers, redis, reloads, status), counters(node, listeners, redis),
-      roundTrip(node), near(node), owner(node), keepOpen(held),
+      roundTrip(node), near(node), owner(node, standingOffers: standingOffers), keepOpen(held),
       join(node), leave(part, end), forget(node), setTags(node, tags), removeTags(node, tags),
     ]
-    return requests + (configuration.cut.map { [deaf($0)] } ?? [])
+    return requests + (roles?.all ?? []) + (configuration.cut.map { [deaf($0)] } ?? [])
   }
 
   /// Lets further requests follow on the connection.

@@ -4,7 +4,7 @@ import Grapevine
 import GrapevineConsole
 
 extension ControlRequest {
-  static func owner(_ node: GossipNode) -> ControlRequest {
+  static func owner(_ node: GossipNode, standingOffers: [String] = []) -> ControlRequest {
     let usage: String = "owner KEY COUNT [ROLE [LEAST]]"
     var request: ControlRequest = ControlRequest(name: "owner", usage: usage) { words, answer in
       let least: Int? = words.count == 4 ? Int(words[3]) ?? -1 : nil
@@ -14,7 +14,10 @@ extension ControlRequest {
       guard await node.isReady else {
         throw ControlFailure("the agent is not ready: it may not know all members yet")
       }
-      let offered: [String] = await node.offeredRoles
+      // A role that a client serves must not change the default role of a cron job.
+      let offered: [String] = await node.offeredRoles.filter {
+        standingOffers.isEmpty || standingOffers.contains($0)
+      }
       let isNamed: Bool = words.count == 3 || words.count == 4 && !words[2].isEmpty
       guard let name = isNamed ? words[2] : offered.count == 1 ? offered.first : nil else {
         throw ControlFailure(
