@@ -72,6 +72,10 @@ struct Command: Sendable {
       "ask", "Send a request to other members, and print their replies", [AskCommand.table],
       AskCommand.main),
     Command(
+      "request", "Send a request to one host of a role, and print its reply", [RequestCommand.table],
+      RequestCommand.main),
+    Command("serve", "Serve a role: run a command for each request", [ServeCommand.table], ServeCommand.main),
+    Command(
       "listen", "Subscribe to messages: print them, or run a command for each", [ListenCommand.table],
       ListenCommand.main),
     Command(

@@ -141,6 +141,17 @@ package final class ControlConnection {
     }
   }
 
+  /// Returns the next bytes of the response; nil when the agent closes the connection first.
+  ///
+  /// - Parameter milliseconds: The timeout of each read.
+  package func next(count: Int, within milliseconds: Int32) throws(ControlFailure) -> [UInt8]? {
+    while incoming.count - start < count {
+      guard try receive(within: milliseconds) else { return nil }
+    }
+    defer { (start, searched) = (start + count, start + count) }
+    return Array(incoming[start..<start + count])
+  }
+
   /// Passes the lines that were received to `take`, without waiting. Lines beyond the limit are dropped.
   ///
   /// - Returns: False when the agent has closed the connection.

@@ -10,6 +10,8 @@ package enum ExitCode {
   package static let nothing: Int32 = 3
   /// A condition does not hold; nothing was done.
   package static let condition: Int32 = 4
+  /// The handler of a request has run, and has failed.
+  package static let handlerFailed: Int32 = 5
   /// EX_USAGE of sysexits.h.
   package static let usage: Int32 = 64
   /// 128 and the number of SIGINT, as shells report it.

@@ -8,7 +8,7 @@ import GrapevineTransport
 package struct ShellCall: Sendable {
   /// The output of a command that has succeeded, or that was killed because it printed too much.
   package struct Output: Sendable {
-    /// The standard output without its trailing newlines, up to `limit` bytes.
+    /// The standard output up to `limit` bytes; without its trailing newlines, unless `keepsNewlines`.
     package let bytes: [UInt8]
     /// Why `bytes` is only the beginning of the output; nil if it is complete.
     package let truncation: String?
@@ -21,6 +21,8 @@ package struct ShellCall: Sendable {
   package let timeout: Nanoseconds
   /// Variables besides those of this process.
   package var environment: [String: String] = [:]
+  /// Whether the output keeps its trailing newlines, as binary data must.
+  package var keepsNewlines: Bool = false
   /// Receives the last lines of the command's standard error after its end, on the command's thread.
   package var log: @Sendable (String) -> Void = { _ in }
   /// Called once per call, when the command has exited. For a command that cannot be killed, that is after the
@@ -85,7 +87,7 @@ package struct ShellCall: Sendable {
     if let fault = end.fault {
       return .failure(ControlFailure(lines.last.map { "\(fault): \($0.prefix(Self.reasonLimit))" } ?? fault))
     }
-    while output.last == UInt8(ascii: "\n") { output.removeLast() }
+    while !keepsNewlines, output.last == UInt8(ascii: "\n") { output.removeLast() }
     let truncation: String? = output.count > limit ? "it printed \(output.count) bytes" : nil
     return .success(Output(bytes: Array(output.prefix(limit)), truncation: truncation))
   }
