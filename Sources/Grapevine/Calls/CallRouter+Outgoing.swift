@@ -60,7 +60,8 @@ extension CallRouter {
     call.caller.resume(throwing: CallFailure(reason, detail, wasSent: call.isSent))
   }
 
-  package func messageDidFail(_ token: UInt64, _ failure: DirectFailure) {
+  /// Handles the failure of a direct message, which need not belong to a call.
+  func messageDidFail(_ token: UInt64, _ failure: DirectFailure) {
     guard let (number, call) = outgoing.first(where: { $0.value.token == token }) else { return }
     guard failure == .timedOut else { return fail(number, .memberGone) }
     // The callee may have received the call although no confirmation arrived.

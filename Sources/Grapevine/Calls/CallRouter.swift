@@ -8,7 +8,7 @@ import GrapevineTransport
 import Synchronization
 
 /// Carries a node's actor calls and requests to roles, in both directions. Each call runs at most once.
-package final class CallRouter: ActorHost, @unchecked Sendable {
+package final class CallRouter: @unchecked Sendable {
   private enum Command {
     case call(UInt64, OutgoingCall)
     case cancel(UInt64)
@@ -135,7 +135,8 @@ extension CallRouter {
     }
   }
 
-  package func drain() async {
+  /// Refuses new calls, and returns when the running ones are answered or after a timeout.
+  func drain() async {
     async let withdrawn: Void? = system?.removePublishedTuples()
     await withCheckedContinuation { if !submit(.drain($0, from: IncomingKey.current)) { $0.resume() } }
     await withdrawn
@@ -155,7 +156,7 @@ extension CallRouter {
 
 // On the node's thread.
 extension CallRouter {
-  package var nextDeadline: Instant {
+  var nextDeadline: Instant {
     hasNewMessages ? Instant() : min(timeoutAt, memberCheckAt, draining?.checkAt ?? .never)
   }
 
@@ -165,13 +166,14 @@ extension CallRouter {
     return counters
   }
 
-  package var metrics: [(path: [String], value: UInt64, isCounter: Bool)] { system?.metrics(counters) ?? [] }
+  var metrics: [(path: [String], value: UInt64, isCounter: Bool)] { system?.metrics(counters) ?? [] }
 
-  package func forEachFill(_ body: (TableFill) -> Void) {
+  func forEachFill(_ body: (TableFill) -> Void) {
     system?.forEachFill(watches: max(budgets.outgoing.watches, budgets.incoming.watches), body)
   }
 
-  package func step(_ node: inout Node, now: Instant) {
+  /// Sends queued messages and handles timeouts.
+  func step(_ node: inout Node, now: Instant) {
     shared.withLock { shared in
       swap(&shared.commands, &commands)
       configuration = shared.configuration
@@ -195,8 +197,10 @@ extension CallRouter {
     }
   }
 
-  package func receive(_ head: UnsafeRawBufferPointer, body: [UInt8]?, from sender: MemberID, isExpired: Bool)
-  {
+  /// Handles a message of another router. `head` is valid during the call.
+  ///
+  /// - Parameter isExpired: Whether the sender has reported the message as failed.
+  func receive(_ head: UnsafeRawBufferPointer, body: [UInt8]?, from sender: MemberID, isExpired: Bool) {
     receive(Packet(head: Array(head), body: body), from: sender, isExpired: isExpired)
   }
 
@@ -216,9 +220,10 @@ extension CallRouter {
     }
   }
 
-  package func membersDidChange() { memberCheckAt = Instant() }
+  func membersDidChange() { memberCheckAt = Instant() }
 
-  package func finish() {
+  /// Ends all calls, because the node has left.
+  func finish() {
     for number in outgoing.keys { fail(number, .notConnected) }
     for key in incoming.keys { cancel(key) }
     (peers, busyPeers) = ([:], [])

@@ -37,8 +37,8 @@ final class DirectInbox {
   let questions = DirectMailboxes<MemberQuestion>(dropsOldest: true)
   /// Questions of agents to this one, if it is one.
   let inquiries = DirectMailboxes<MemberQuestion>(dropsOldest: true)
-  /// The node's actor system, if it has one.
-  @exclusivity(unchecked) var host: (any ActorHost)?
+  /// The router of actor calls and requests to roles, once the program uses either.
+  @exclusivity(unchecked) var router: CallRouter?
   /// Answers questions on the node's thread, and the questions that it has not seen yet.
   @exclusivity(unchecked) var responder: Responder?
   @exclusivity(unchecked) var forResponder: [MemberQuestion] = []
@@ -60,7 +60,7 @@ final class DirectInbox {
 
   /// The next deadline of a question, a count of receipts, or a call of an actor.
   var nextDeadline: Instant {
-    var deadline = host?.nextDeadline ?? .never
+    var deadline = router?.nextDeadline ?? .never
     guard isCalling else { return deadline }
     if mayHaveDeparted { return Instant() }
     for ask in asks.values { deadline = min(deadline, ask.until) }
@@ -71,9 +71,9 @@ final class DirectInbox {
   /// Whether this node has asked something, or counts receipts.
   private var isCalling: Bool { !asks.isEmpty || !counts.isEmpty }
 
-  /// Runs a step of the actor system, and reports the progress of long messages.
+  /// Runs a step of the router, and reports the progress of long messages.
   func step(_ node: inout Node) {
-    host?.step(&node, now: MonotonicClock.now())
+    router?.step(&node, now: MonotonicClock.now())
     guard !progress.isEmpty else { return }
     for (token, known) in progress {
       guard let bytes = node.progress(ofDirect: token), bytes > known.bytes else { continue }
@@ -82,11 +82,11 @@ final class DirectInbox {
     }
   }
 
-  /// Notifies the actor system and the open questions of changes of members.
+  /// Notifies the router and the open questions of changes of members.
   func note(_ event: Event) {
     if case .member = event, !asks.isEmpty { mayHaveDeparted = true }
     switch event {
-    case .member, .lifecycle: host?.membersDidChange()
+    case .member, .lifecycle: router?.membersDidChange()
     default: break
     }
   }
@@ -146,7 +146,7 @@ final class DirectInbox {
   private func handOut(_ index: Int, of buffer: borrowing DirectBuffer) -> Bool {
     let record = buffer.record(index)
     if record.isForActors {
-      host?.receive(
+      router?.receive(
         buffer.head(index), body: buffer.body(index), from: record.run, isExpired: record.isExpired)
       return true
     }
@@ -222,7 +222,7 @@ final class DirectInbox {
   private func report(_ outcome: DirectOutcome) {
     switch outcome {
     case .received(let token): settle(token, nil)
-    case .failed(let token, let failure) where sent[token] == nil: host?.messageDidFail(token, failure)
+    case .failed(let token, let failure) where sent[token] == nil: router?.messageDidFail(token, failure)
     case .failed(let token, let failure): settle(token, failure)
     case .receipts(let call, let count): counts[call]?.continuation.yield(count)
     }
@@ -303,7 +303,7 @@ final class DirectInbox {
   /// Finishes all streams and resumes all waiting tasks, since the node has left.
   func finish() {
     isFinished = true
-    host.take()?.finish()
+    router.take()?.finish()
     responder.take()?.end.finish()
     messages.finish()
     questions.finish()

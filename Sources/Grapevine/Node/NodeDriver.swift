@@ -33,7 +33,7 @@ final class NodeDriver {
   /// Withdraws the queued messages, so that readers do not receive them any more.
   var withdrawHandedOver: () -> (unread: [MessageID], seen: [MessageID]) = { ([], []) }
   /// The actor system, for its tables.
-  weak var actors: (any ActorHost)?
+  weak var router: CallRouter?
   private var fills = FillWatch()
   /// When the tables are next looked at. That needs no timer, since probes and keepalives cause steps.
   @exclusivity(unchecked) private var fillsAt = Instant()
@@ -143,7 +143,7 @@ final class NodeDriver {
   /// Calls `body` for each table that refuses when it is full.
   func forEachFill(_ body: (TableFill) -> Void) {
     node.forEachFill(body)
-    actors?.forEachFill(body)
+    router?.forEachFill(body)
   }
 
   /// Warns of nearly full tables. Chosen here: once a second.

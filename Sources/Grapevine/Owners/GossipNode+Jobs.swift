@@ -85,15 +85,15 @@ extension GossipNode {
     try await OwnedJob(key, of: self, rules, restartAfter: nil).run(job)
   }
 
-  /// Hands over the keys of all roles and finishes the running calls of actors, before the node leaves.
+  /// Hands over the keys of all roles and finishes the running calls and requests, before the node leaves.
   func drain() async {
-    let (roles, host): ([GossipRole], (any ActorHost)?) = (client.roles.offered, client.directInbox.host)
-    guard lifecycle == .connected, !client.hasLeft, host != nil || !roles.isEmpty else { return }
+    let (roles, router): ([GossipRole], CallRouter?) = (client.roles.offered, client.directInbox.router)
+    guard lifecycle == .connected, !client.hasLeft, router != nil || !roles.isEmpty else { return }
     // In a task of its own, which is not cancelled.
     await Task {
       await withDiscardingTaskGroup { group in
         for role in roles { group.addTask { await role.withdraw() } }
-        await host?.drain()
+        await router?.drain()
       }
       await finishClaims()
     }.value

@@ -66,7 +66,7 @@ extension GossipNode {
     for (name, count) in waiting { metrics.writer.addGauge(["waiting", name], UInt64(clamping: count)) }
     metrics.writer.addFills(fills.map { ($0.table, UInt64(clamping: $0.percent)) })
     statistics.add(to: &metrics.writer)
-    for (path, value, isCounter) in client.directInbox.host?.metrics ?? [] {
+    for (path, value, isCounter) in client.directInbox.router?.metrics ?? [] {
       if isCounter { metrics.writer.addCounter(path, value) } else { metrics.writer.addGauge(path, value) }
     }
     return metrics
