@@ -154,8 +154,8 @@ struct MajorityTests {
         try survivor.node.forget(member.node.ownMember!.id, now: world.now, into: &survivor.effects)
       }
     }
-    world.run(30_000) { world.isSettled }
-    #expect(world.isSettled && world.findings.overlapAt == nil)
+    world.run(30_000) { world.runsEachKey }
+    #expect(world.runsEachKey && world.findings.overlapAt == nil)
   }
 
   @Test(arguments: ownerSeeds) func `partitions that follow each other quickly never run a key twice`(

@@ -82,6 +82,11 @@ extension CallRouter {
     wake()
   }
 
+  /// Sets the executor of incoming calls, in a program without an actor system.
+  package func runCalls(on executor: any TaskExecutor) {
+    shared.withLock { $0.configuration.executor = executor }
+  }
+
   /// Sets or removes the handler of a role.
   func setHandler(_ handler: RequestHandler?, for role: String) {
     // The old handler is released outside of the lock.

@@ -32,7 +32,7 @@ final class NodeDriver {
   var unhandled: () -> Unhandled = { Unhandled() }
   /// Withdraws the queued messages, so that readers do not receive them any more.
   var withdrawHandedOver: () -> (unread: [MessageID], seen: [MessageID]) = { ([], []) }
-  /// The actor system, for its tables.
+  /// The router of calls, for the tables of its actor system.
   weak var router: CallRouter?
   private var fills = FillWatch()
   /// When the tables are next looked at. That needs no timer, since probes and keepalives cause steps.

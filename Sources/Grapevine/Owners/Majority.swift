@@ -53,6 +53,8 @@ struct Majority {
     let former: Set<StableID> = exchange(&hosts, with: Set(offers.map(\.owner.id) + [own]))
     let confirmers: [(id: StableID, roster: Roster?)] = offers.filter { $0.record.view == view }
       .map { ($0.owner.id, $0.record.roster?.toggling(hosts)) }
+    if hosts != former { roster.endProposal() }
+    let ballot: UInt64 = roster.ballot
     for case (_, let other?) in confirmers { roster.merge(other) }
     if roster.epoch == 0 { roster.presume(Set(offers.filter { $0.record.agreed != 0 }.map(\.owner.id))) }
     removeDeparted(since: former, node, now: now)
@@ -62,12 +64,10 @@ struct Majority {
     }
     isPresent = roster.isMajority(hosts)
     if roster.epoch > 0, isPresent, isHeard {
-      roster.propose(hosts)
+      roster.propose(hosts, after: ballot)
       // A host with a fixed quorum has no roster, so its view counts as its proposal.
-      let proposers: [StableID] = confirmers.filter {
-        $0.roster.map { $0.epoch == roster.epoch && $0.hasProposed(hosts) } ?? true
-      }.map(\.id)
-      if roster.isMajority(Set(proposers + [own])) { roster.commit(hosts) }
+      let proposers: [StableID] = confirmers.filter { $0.roster.map(roster.isJoined) ?? true }.map(\.id)
+      if roster.isProposing, roster.isMajority(Set(proposers + [own])) { roster.commit(hosts) }
     }
     isConfirmed = roster.isMajority(Set(confirmers.map(\.id) + [own]))
   }
@@ -76,7 +76,7 @@ struct Majority {
   ///
   /// - Parameter milliseconds: The time of day. As the epoch, it ranks this roster above those of hosts that have crashed.
   mutating func start(milliseconds: UInt64) {
-    if roster.epoch == 0, isConfirmed { roster.commit(hosts, earliest: milliseconds) }
+    if roster.epoch == 0, isConfirmed { roster.commit(hosts, earliest: max(1, milliseconds)) }
   }
 
   /// Removes the voters that cannot be running keys on the other side of a partition.

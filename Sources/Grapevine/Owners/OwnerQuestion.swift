@@ -43,6 +43,7 @@ package struct OwnerQuestion {
 package enum OwnerDoubt: Error, CustomStringConvertible {
   case lapsed
   case noMajority
+  case notOffered
   case tooFew(hosts: Int)
   case unreachable
   case unconfirmed
@@ -53,6 +54,8 @@ package enum OwnerDoubt: Error, CustomStringConvertible {
     case .lapsed: "it was paused or cut off just now, so another member may have owned the key"
     case .noMajority:
       "it cannot reach a majority of the role's members: look for a partition, restart crashed agents, or run 'grapevine forget --failed' if they are gone for good"
+    case .notOffered:
+      "it only serves requests to the role, and so counts no majority: start the agents with --offer"
     case .tooFew(0): "no member offers the role: check its name, or start agents with --offer"
     case .tooFew(let hosts):
       "it knows only \(counted(hosts, "member")) of the role, fewer than --least: look for stopped agents or a partition"

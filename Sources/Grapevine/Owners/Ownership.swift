@@ -234,7 +234,10 @@ extension Ownership {
   package mutating func answer(_ question: OwnerQuestion, _ node: borrowing Node, now: Instant)
     throws(OwnerDoubt) -> KeyPlacement?
   {
-    guard question.least > 0 || !isCutOff else { throw .noMajority }
+    if question.least == 0, isOffering {
+      guard rules.needsMajority else { throw .notOffered }
+      guard !isCutOff else { throw .noMajority }
+    }
     departures.date(by: records, node, now: now)
     let (key, count): (String, Int) = (question.key, question.count)
     let then: KeyPlacement = departures.placement(at: question.askedAt, present: placement)

@@ -1,22 +1,26 @@
 // The hosts whose majority decides which side of a partition runs a role's entities and jobs.
 //
-// This is dynamic linear voting (Jajodia and Mutchler, ACM TODS 15(2), 1990). A roster changes in two steps, like Raft's joint
-// consensus: a host first proposes the new roster, and then needs a majority of the old one and of the new one. It commits the
-// new roster once such a majority has proposed the same. So a partition in the middle of a change never leaves two majorities.
+// This is dynamic linear voting (Jajodia and Mutchler, ACM TODS 15(2), 1990; Lotem, Keidar and Dolev, PODC 1997). A host first
+// proposes a new roster, and from then on needs a majority of the old roster and of the new one. It commits the new roster once
+// such a majority has proposed it under the same ballot number. So a partition during a change never leaves two majorities.
 
 import GrapevineCore
 
 /// The voters of a role, including proposed changes.
 package struct Roster: Codable, Equatable {
-  /// Increases with each committed change. It is 0 until the host has started a roster, or has adopted one.
+  /// The ballot of the committed roster. It is 0 until the host has started a roster, or has adopted one.
   private(set) var epoch: UInt64 = 0
+  /// The ballot of the latest proposal. A host never proposes two sets of hosts under one ballot.
+  private(set) var ballot: UInt64 = 0
+  /// Whether the host has proposed the hosts of its current view under `ballot`.
+  private(set) var isProposing: Bool = false
   /// The voters of the committed roster that no proposal removes. They count for their side of a partition.
   private var certain: Set<StableID> = []
   /// The voters of the committed roster or of any proposal. They count against each side that cannot reach them.
   private(set) var possible: Set<StableID> = []
 
   /// An upper bound for the encoded size, in bytes.
-  var byteCount: Int { 48 + 17 * (certain.count + possible.count) }
+  var byteCount: Int { 80 + 17 * (certain.count + possible.count) }
 
   /// Returns whether some hosts are more than half of the voters, or exactly half including the lowest id.
   func isMajority(_ side: Set<StableID>) -> Bool {
@@ -31,20 +35,24 @@ package struct Roster: Codable, Equatable {
   /// Converts between a roster and its difference from the hosts of a view. Records contain the difference, which is
   /// usually empty.
   func toggling(_ hosts: Set<StableID>) -> Roster {
-    Roster(
-      epoch: epoch, certain: certain.symmetricDifference(hosts), possible: possible.symmetricDifference(hosts)
-    )
+    var roster: Roster = self
+    roster.certain.formSymmetricDifference(hosts)
+    roster.possible.formSymmetricDifference(hosts)
+    return roster
   }
 
-  /// Adopts a later roster, or adds the proposals of a roster with the same epoch.
+  /// Adopts a later roster, and keeps all proposals that the committed roster does not supersede.
   mutating func merge(_ other: Roster) {
-    guard other.epoch == epoch else {
-      if other.epoch > epoch { self = other }
-      return
+    guard other.epoch >= epoch, other.ballot >= other.epoch, other.ballot < 1 << 62 else { return }
+    guard other.epoch > 0 else { return presume(other.possible) }
+    if other.epoch > epoch, other.epoch >= ballot {
+      (certain, possible) = (other.certain, other.possible)
+    } else {
+      certain.formIntersection(other.certain)
+      possible.formUnion(other.possible)
     }
-    guard epoch > 0 else { return presume(other.possible) }
-    certain.formIntersection(other.certain)
-    possible.formUnion(other.possible)
+    if other.epoch > epoch { isProposing = false }
+    (epoch, ballot) = (other.epoch, max(ballot, other.ballot))
   }
 
   /// Counts running hosts as voters, until this host has read their roster.
@@ -59,20 +67,29 @@ package struct Roster: Codable, Equatable {
     possible.remove(host)
   }
 
-  mutating func propose(_ hosts: Set<StableID>) {
+  /// Records that the hosts of the view have changed, so that a proposal needs a new ballot.
+  mutating func endProposal() { isProposing = false }
+
+  /// Proposes some hosts as the voters, unless they already are.
+  ///
+  /// - Parameter earlier: The ballot before the merge of the other hosts' rosters, so that this host joins their ballot.
+  mutating func propose(_ hosts: Set<StableID>, after earlier: UInt64) {
+    guard certain != hosts || possible != hosts || ballot > epoch else { return }
+    if !isProposing { (ballot, isProposing) = (max(ballot, earlier + 1, epoch + 1), true) }
     certain.formIntersection(hosts)
     possible.formUnion(hosts)
   }
 
-  func hasProposed(_ hosts: Set<StableID>) -> Bool {
-    certain.isSubset(of: hosts) && possible.isSuperset(of: hosts)
+  /// Returns whether another host with the same view has joined this host's proposal.
+  func isJoined(by other: Roster) -> Bool {
+    other.isProposing && other.epoch == epoch && other.ballot == ballot
   }
 
-  /// Makes some hosts the voters, unless they already are.
+  /// Makes some hosts the voters.
   ///
   /// - Parameter earliest: The lowest epoch that the new roster may have.
   mutating func commit(_ hosts: Set<StableID>, earliest: UInt64 = 0) {
-    guard epoch == 0 || certain != hosts || possible != hosts else { return }
-    self = Roster(epoch: max(min(epoch, .max - 1) + 1, earliest), certain: hosts, possible: hosts)
+    self = Roster(
+      epoch: max(ballot, earliest), ballot: max(ballot, earliest), certain: hosts, possible: hosts)
   }
 }

@@ -52,7 +52,6 @@ actor RoleServers {
   private let loop: EventLoop
   /// The roles of `--offer`, whose offers do not depend on clients.
   private let standingOffers: [String]
-  private var callee: AgentCallee?
   private var services: [String: Service] = [:]
   private var jobs: [UInt64: Job] = [:]
   private var lastID: UInt64 = 0
@@ -211,13 +210,8 @@ extension RoleServers {
   }
 
   private func offer(_ name: String) async throws -> GossipRole {
-    if callee == nil {
-      let callee: AgentCallee = AgentCallee()
-      self.callee = callee
-      var limits: CallLimits = CallLimits()
-      limits.executor = loop
-      try await node.callRouter().attach(callee, limits: limits)
-    }
+    // Handlers on this thread save two thread switches for each request.
+    try await node.callRouter().runCalls(on: loop)
     let role: GossipRole = try await node.role(name)
     // The first offer decides the rules, and the agent may not have made its own yet.
     if standingOffers.contains(name) { try await role.offerOrDefer(.ofAgent, store: nil) }
@@ -233,21 +227,4 @@ extension RoleRules {
     rules.isAdvisory = true
     return rules
   }
-}
-
-/// An actor system without actors. Attaching it sets the executor of handlers, which saves two thread switches for each request.
-private final class AgentCallee: ActorCallee {
-  var mayBeCalled: Bool { false }
-
-  func reply(to message: MessageReader, receivedAt: Instant) async -> MessageWriter {
-    var refusal: MessageWriter = MessageWriter(.failed, call: message.call)
-    refusal.write(CallFailure.Reason.unknownActor.rawValue)
-    refusal.write("")
-    return refusal
-  }
-
-  func removePublishedTuples() async {}
-  func metrics(_ totals: CallTotals) -> [(path: [String], value: UInt64, isCounter: Bool)] { [] }
-  func forEachFill(watches: Int, _ body: (TableFill) -> Void) {}
-  func finish() {}
 }
