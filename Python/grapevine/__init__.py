@@ -9,18 +9,21 @@ from typing import Generic, Literal
 
 from . import _node
 from ._blocking import BlockingRunner, finish
+from ._channel import HandlerFailed, HostLost, NobodyServes, Refused, Request, RequestError, TimedOut
 from ._feeds import Change, Event
 from ._node import AsyncNode
 from ._presence import AsyncConnection, AsyncPresence, Metadata, PresenceChange
 from ._protocol import (
     ConditionFailed, Data, Entry, Error, Incomplete, Key, Loss, Member, Message, Question, Truncated,
     Unavailable, Unconfirmed)
+from ._roles import EXIT_TIMEOUT, AsyncServer, Handler
 from ._runner import TIMEOUT
 from ._streams import AsyncStream, Mirror
 
 __all__ = [
-    "Change", "ConditionFailed", "Connection", "Entry", "Error", "Incomplete", "Loss", "Member", "Message",
-    "Mirror", "Node", "Presence", "PresenceChange", "Question", "Stream", "Truncated", "Unavailable",
+    "Change", "ConditionFailed", "Connection", "Entry", "Error", "HandlerFailed", "HostLost", "Incomplete",
+    "Loss", "Member", "Message", "Mirror", "NobodyServes", "Node", "Presence", "PresenceChange", "Question",
+    "Refused", "Request", "RequestError", "Server", "Stream", "TimedOut", "Truncated", "Unavailable",
     "Unconfirmed", "connect", "start",
 ]
 
@@ -106,6 +109,23 @@ class Presence:
         return finish(self._inner.list(timeout=timeout))
 
 
+class Server:
+    """Serves a role in the background, in the process that has called `serve`."""
+
+    def __init__(self, inner: AsyncServer) -> None:
+        self._inner: AsyncServer = inner
+
+    def close(self, *, timeout: float | None = EXIT_TIMEOUT) -> None:
+        """Receives no further requests, and waits for the running ones. After the timeout, these fail."""
+        finish(self._inner.close(timeout=timeout))
+
+    def __enter__(self) -> "Server":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+
 class Node:
     """A program's access to its agent, for any thread and any fork.
 
@@ -118,7 +138,8 @@ class Node:
     def close(self, *, timeout: float | None = TIMEOUT) -> None:
         """Ends the streams and the ephemeral tuples, and a started agent that no other call shares.
 
-        It first waits up to 5 s for running functions of `follow`, which may still use the node.
+        It first waits up to 10 s for running handlers of `serve`, and up to 5 s for running functions of
+        `follow`. Both may still use the node.
         """
         finish(self._inner.close(timeout=timeout))
 
@@ -161,6 +182,26 @@ class Node:
     def answer(self, question: Question, answer: Data, *, timeout: float | None = TIMEOUT) -> bool:
         """Answers a question. Returns False when its asker has stopped waiting."""
         return finish(self._inner.answer(question, answer, timeout=timeout))
+
+    def request(self, role: str, data: Data, *, key: str | None = None, within: float = 30) -> bytes:
+        """Sends a request to one host that serves a role, or to the owner of `key`, and returns the reply.
+
+        The request runs at most once. Raises NobodyServes, Refused, TimedOut, HostLost or HandlerFailed,
+        which are RequestErrors. While the agent restarts, the request waits for it `within` the same time.
+        """
+        return finish(self._inner.request(role, data, key=key, within=within))
+
+    def serve(
+        self, role: str, handler: Handler, *, limit: int = 16, timeout: float | None = TIMEOUT
+    ) -> Server:
+        """Serves a role in the background, and returns once the role is offered.
+
+        The handler's result is the reply, and its exception reaches the caller as text. At most `limit`
+        requests run at once: on threads, or with asyncio on the event loop. Serving continues after a
+        restart of the agent, and ends when the result or the node is closed, or this process exits.
+        Forks do not serve.
+        """
+        return Server(finish(self._inner.serve(role, handler, limit=limit, timeout=timeout)))
 
     def get(self, key: Data, *, timeout: float | None = TIMEOUT) -> bytes | None:
         """Returns the value of a key."""

@@ -172,6 +172,19 @@ class Connection:
                 self._duplicate = SocketType(fileno=os.dup(self._socket.fileno()))
         await self._wait(math.inf, self._duplicate, False)
 
+    def borrow(self, borrower: object) -> int:
+        """Returns the descriptor for an event loop to watch. It stays open until `give_back`."""
+        with self._lock:
+            if self._is_closed:
+                raise NotSent("the connection is closed")
+            self._waiters.append(borrower)
+            return self._socket.fileno()
+
+    def give_back(self, borrower: object) -> None:
+        """Closes the connection, once the event loop no longer watches it."""
+        self._waiters.remove(borrower)
+        self.close()
+
     async def _wait(self, deadline: float, end: SocketType, writes: bool) -> bool:
         # `close` sets its flag before it looks for waiters, so one of the two sees the other.
         self._waiters.append(caller := self._runner.caller())

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, Literal
 from . import _feeds as feeds
 from . import _protocol as protocol
 from ._blocking import BlockingRunner
+from ._channel import Call
 from ._clock import monotonic
 from ._feeds import Change, Event, Feed
 from ._followers import Follower, Followers
@@ -18,6 +19,7 @@ from ._link import Link, log
 from ._presence import AsyncPresence, PresenceChange, PresenceFeed
 from ._protocol import (
     Answer, Data, Entry, Error, Key, Line, Loss, Member, Message, Question, Unavailable, Unconfirmed)
+from ._roles import EXIT_TIMEOUT, AsyncServer, Handler, Roles
 from ._runner import TIMEOUT, Runner, deadline_after
 from ._streams import AsyncStream, Mirror
 
@@ -42,6 +44,7 @@ class AsyncNode:
         self._pid: int = os.getpid()
         self._streams: weakref.WeakSet[AsyncStream[Any]] = weakref.WeakSet()
         self._followers: Followers = Followers(runner)
+        self._roles: Roles = self._new_roles()
         self._keeper: Keeper = Keeper(self._link, self._held, process)
         _nodes.add(self)
         if process:
@@ -60,13 +63,16 @@ class AsyncNode:
     async def close(self, *, timeout: float | None = TIMEOUT) -> None:
         """Ends the streams and the ephemeral tuples, and a started agent that no other call shares.
 
-        It first waits up to 5 s for running functions of `follow`, which may still use the node.
+        It first waits up to 10 s for running handlers of `serve`, and up to 5 s for running functions of
+        `follow`. Both may still use the node.
         """
         self._resume()
         if self._followers.is_stopped:
             return
         deadline: float = deadline_after(timeout)
         try:
+            # The other half of the time is for followers, and for the handover of a started agent.
+            await self._roles.stop(deadline_after(min((deadline - monotonic()) / 2, EXIT_TIMEOUT)))
             await self._followers.stop(deadline)
         finally:
             self._link.close()
@@ -161,6 +167,37 @@ class AsyncNode:
                 raise
             return False
         return True
+
+    # Requests to roles.
+
+    async def request(self, role: str, data: Data, *, key: str | None = None, within: float = 30) -> bytes:
+        """Sends a request to one host that serves a role, or to the owner of `key`, and returns the reply.
+
+        The request runs at most once. Raises NobodyServes, Refused, TimedOut, HostLost or HandlerFailed,
+        which are RequestErrors. While the agent restarts, the request waits for it `within` the same time.
+        """
+        self._resume()
+        return await self._roles.request(Call(role, data, key, within))
+
+    async def serve(
+        self, role: str, handler: Handler, *, limit: int = 16, timeout: float | None = TIMEOUT
+    ) -> AsyncServer:
+        """Serves a role in the background, and returns once the role is offered.
+
+        The handler's result is the reply, and its exception reaches the caller as text. At most `limit`
+        requests run at once: on threads, or with asyncio on the event loop. Serving continues after a
+        restart of the agent, and ends when the result or the node is closed, or this process exits.
+        Forks do not serve.
+        """
+        self._resume()
+        return await self._roles.serve(role, handler, limit, deadline_after(timeout), self)
+
+    def _new_roles(self) -> Roles:
+        if isinstance(self._link.runner, BlockingRunner):
+            return Roles(self._link)
+        # A blocking program need not import asyncio.
+        from ._loop_roles import LoopRoles
+        return LoopRoles(self._link)
 
     # Tuples.
 
@@ -310,7 +347,7 @@ class AsyncNode:
             return
         self._pid = os.getpid()
         self._link.reset()
-        self._held = HeldTuples(self._link)
+        self._held, self._roles = HeldTuples(self._link), self._new_roles()
         if self._process:
             self._process.did_fork()
         for stream in list(self._streams):

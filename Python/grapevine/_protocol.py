@@ -124,7 +124,7 @@ def to_text(data: Data) -> str:
     return to_bytes(data).decode(errors="surrogateescape")
 
 
-def _word(data: bytes) -> bytes:
+def word(data: bytes) -> bytes:
     return _UNSAFE.sub(_escape, data) or b"%"
 
 
@@ -139,12 +139,12 @@ def key_words(keys: Iterable[Data]) -> list[bytes]:
     if (longest := max(map(len, data), default=0)) > 255:
         raise Error(f"a key has {longest} bytes, and may have at most 255", "keyTooLong")
     # One search shows that most batches need no escapes.
-    return data if all(data) and not _UNSAFE.search(b"".join(data)) else [_word(key) for key in data]
+    return data if all(data) and not _UNSAFE.search(b"".join(data)) else [word(key) for key in data]
 
 
 def words(*items: Data) -> bytes:
     """Returns words as a line has them."""
-    line: bytes = b" ".join([_word(to_bytes(item)) for item in items])
+    line: bytes = b" ".join([word(to_bytes(item)) for item in items])
     if len(line) > LINE_LIMIT:
         raise Error(f"a request has at most {LINE_LIMIT} bytes: use shorter keys and names, or fewer topics")
     return line

@@ -15,10 +15,11 @@ from ._clock import monotonic
 from ._link import log
 from ._node import AsyncNode
 from ._presence import AsyncConnection, AsyncPresence
+from ._roles import AsyncServer
 from ._runner import TIMEOUT, Bell, Result, Work
 from ._streams import AsyncStream
 
-__all__ = ["AsyncConnection", "AsyncNode", "AsyncPresence", "AsyncStream", "connect", "start"]
+__all__ = ["AsyncConnection", "AsyncNode", "AsyncPresence", "AsyncServer", "AsyncStream", "connect", "start"]
 
 
 def _settle(future: asyncio.Future[bool], result: bool) -> None:
