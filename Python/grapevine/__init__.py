@@ -151,7 +151,7 @@ class Node:
         finish(self._inner.broadcast(topic, message, *more, order=order, timeout=timeout))
 
     def send(self, member: str, message: Data, *, timeout: float | None = TIMEOUT) -> None:
-        """Sends a message to another member, by name or address, and waits for its agent's confirmation."""
+        """Sends a message to a member, by name or address, and waits for its agent's confirmation."""
         finish(self._inner.send(member, message, timeout=timeout))
 
     def listen(
@@ -169,8 +169,9 @@ class Node:
     ) -> list[tuple[str, bytes]]:
         """Asks all other members, or some, and returns the names and answers that come `within` a time.
 
-        `tag` is KEY=VALUE. The timeout begins after `within`. Raises Incomplete if a member does not reply
-        in time, unless you pass `partial=True`. Raises Truncated if an answer was cut off.
+        `tag` is KEY=VALUE, and only `to` can name this member. The timeout begins after `within`. Raises
+        Incomplete if a member fails or does not reply in time, unless you pass `partial=True`. Raises
+        Truncated if an answer was cut off.
         """
         return finish(
             self._inner.ask(question, to=to, tag=tag, within=within, partial=partial, timeout=timeout))

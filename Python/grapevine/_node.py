@@ -102,7 +102,7 @@ class AsyncNode:
         await self._link.ask(requests, deadline_after(timeout), self._link.short, is_write=True)
 
     async def send(self, member: str, message: Data, *, timeout: float | None = TIMEOUT) -> None:
-        """Sends a message to another member, by name or address, and waits for its agent's confirmation."""
+        """Sends a message to a member, by name or address, and waits for its agent's confirmation."""
         data: bytes = protocol.to_bytes(message)
         line: bytes = protocol.request("send", member, str(len(data)))
         await self._ask(line + data, timeout, is_write=True, is_long=True)
@@ -128,8 +128,9 @@ class AsyncNode:
     ) -> list[tuple[str, bytes]]:
         """Asks all other members, or some, and returns the names and answers that come `within` a time.
 
-        `tag` is KEY=VALUE. The timeout begins after `within`. Raises Incomplete if a member does not reply
-        in time, unless you pass `partial=True`. Raises Truncated if an answer was cut off.
+        `tag` is KEY=VALUE, and only `to` can name this member. The timeout begins after `within`. Raises
+        Incomplete if a member fails or does not reply in time, unless you pass `partial=True`. Raises
+        Truncated if an answer was cut off.
         """
         if tag is not None and "=" not in tag:
             raise ValueError(f"tag is {tag!r}: use the text KEY=VALUE")
@@ -140,10 +141,6 @@ class AsyncNode:
         line: bytes = protocol.request(
             "ask", str(len(data)), *protocol.milliseconds("within", within),
             *[f"to={name}" for name in asked], *[f"tag={tag}"] * (tag is not None))
-        if to is None and not partial:
-            # The agent only counts the members that it asks, and a silent one may be gone afterwards.
-            others: list[Member] = [each for each in await self.members(timeout=timeout) if not each.is_self]
-            asked = [each.name for each in others if tag is None or protocol.has_tag(each, tag)]
         wait: float | None = None if timeout is None else within + timeout
         answer: Answer = await self._ask(line + data, wait, is_write=True, is_long=True)
         if not partial:

@@ -1,7 +1,6 @@
 """The lines of the control socket, as Docs/control-socket.md describes them. Nothing here does I/O."""
 
 import base64
-import fnmatch
 import functools
 import json
 import re
@@ -51,9 +50,13 @@ class Truncated(Error):
 
 
 class Incomplete(Error):
-    """The `members` did not reply in time, or not in full. `answers` has the other members' answers."""
+    """The `members` did not reply in time, or not in full. `answers` has the other members' answers.
+
+    `failures` has the reason for each of the `members` whose handler or command has failed.
+    """
 
     members: list[str]
+    failures: dict[str, str]
     answers: list[tuple[str, bytes]]
 
 
@@ -189,25 +192,24 @@ def sender(line: Line) -> str:
     return str(line.get("name") or line.get("address") or line.get("sender") or line["member"])
 
 
-def check_complete(answer: Answer, asked: list[str]) -> None:
-    """Raises Incomplete if a reply to `ask` is missing. `asked` has names or addresses."""
-    count, expected = answer[-1]["answers"], answer[-1]["expected"]
-    if count >= expected:
+def check_complete(answer: Answer, named: list[str]) -> None:
+    """Raises Incomplete if a reply to `ask` is missing. `named` has the names or addresses of `to`."""
+    last: Line = answer[-1]
+    if last["answers"] >= last["expected"]:
         return
-    whole: Answer = [line for line in answer if "payload" in line and not line.get("truncated")]
-    replied: set[str | None] = {line.get(field) for line in whole for field in ("name", "address")}
-    missing: list[str] = [name for name in asked if name not in replied]
+    lines: Answer = [line for line in answer if "payload" in line]
+    replied: set[str | None] = {line.get(field) for line in lines for field in ("name", "address")}
+    # Agents before 0.10.0 only count the members that they ask.
+    missing: list[str] = last.get("missing", [name for name in named if name not in replied])
+    missing += [sender(line) for line in lines if line.get("truncated")]
+    failures: dict[str, str] = last.get("failures", {})
+    names: str = ", ".join(f"{name} ({failures[name]})" if name in failures else name for name in missing)
     error: Incomplete = Incomplete(
-        f"{count} of {expected} members replied, missing {', '.join(missing) or 'a new member'}: "
+        f"{last['answers']} of {last['expected']} members replied{names and ', missing ' + names}: "
         "pass partial=True to accept the replies that arrive in time", "incomplete")
-    error.members, error.answers = missing, replies(whole)
+    error.members, error.failures = missing, failures
+    error.answers = replies([line for line in lines if not line.get("truncated")])
     raise error
-
-
-def has_tag(member: Member, tag: str) -> bool:
-    """Returns whether a member matches KEY=VALUE, where VALUE may be a shell pattern."""
-    name, _, pattern = tag.partition("=")
-    return name in member.tags and fnmatch.fnmatchcase(member.tags[name], pattern)
 
 
 def replies(answer: Answer) -> list[tuple[str, bytes]]:

@@ -212,6 +212,18 @@ def test_a_missing_reply_raises_unless_a_partial_result_is_wanted(bed):
         assert node.ask("", tag="role=db") == []
 
 
+def test_a_member_reaches_itself_and_a_failed_command_raises_with_its_reason(bed):
+    bed.agent("--answer", "echo no table >&2; exit 3")
+    with grapevine.connect(bed.agent("--answer", "cat").path) as node, node.listen() as inbox:
+        until(lambda: len(node.members()) == 2)
+        node.send("m2", "own")
+        assert inbox.next(PATIENCE)[:4] == ("", b"own", "m2", True)
+        with pytest.raises(grapevine.Incomplete, match=r"missing m1 \(.*3: no table\)") as caught:
+            node.ask("x", to=["m1", "m2"], within=PATIENCE)
+    assert caught.value.members == list(caught.value.failures) == ["m1"]
+    assert caught.value.answers == [("m2", b"x")]
+
+
 def test_threads_share_a_node_and_close_wakes_a_reader(pair):
     one, _ = pair
     with ThreadPoolExecutor(40) as pool:
