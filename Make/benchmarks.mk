@@ -12,7 +12,7 @@ bench: linux all-packages libpittacus zgossip-peers brokers  ## Measure: Measure
 	$(MAKE) -C Laboratory/Benchmarks/floor
 	$(MAKE) .build/pittacus/rate
 	$(RELEASE_BIN)/grapevine bench $(BENCH_ARGUMENTS); status=$$?; $(BENCH_NETWORKS) && exit $$status
-	$(if $(BENCH_ARGUMENTS),,$(MAKE) bench-etcd bench-python -j 1 BUILT=1)
+	$(if $(BENCH_ARGUMENTS),,$(MAKE) bench-etcd bench-python bench-requests -j 1 BUILT=1)
 
 bench-etcd: linux agent-packages  ## Measure: Measure tuples beside etcd (Linux; ETCD=path of your own)
 	@Scripts/need python3 python3-grpcio
@@ -25,6 +25,12 @@ bench-python: linux agent-packages brokers  ## Measure: Measure the Python packa
 	$(if $(BUILT),,$(RELEASE) --product grapevine)
 	PYTHONPATH=Tests/EndToEnd:Python /usr/bin/python3 -B Laboratory/Benchmarks/python/presence.py $(RELEASE_BIN)/grapevine .build/brokers
 	PYTHONPATH=Tests/EndToEnd:Python /usr/bin/python3 -B Laboratory/Benchmarks/python/beside_redis.py $(RELEASE_BIN)/grapevine .build/brokers
+
+bench-requests: linux agent-packages brokers  ## Measure: Measure Python's requests to a role beside a NATS queue group (Linux)
+	@Scripts/need python3 python3-pip
+	test -d .build/nats-py/nats || python3 -m pip install --quiet --target .build/nats-py nats-py==2.16.0
+	$(if $(BUILT),,$(RELEASE) --product grapevine)
+	PYTHONPATH=Tests/EndToEnd:Python:.build/nats-py python3 -B Laboratory/Benchmarks/python/beside_nats.py $(RELEASE_BIN)/grapevine .build/brokers
 
 BENCH_NETWORKS = $(if $(and $(LINUX),$(filter 0,$(shell id -u)),$(if $(BENCH_ARGUMENTS),,all)),$(MAKE) networks,\
   echo "For the rows on slow, far and lossy links, run 'make networks' on Linux as root." >&2)
@@ -62,4 +68,4 @@ compression: agent-packages  ## Measure: Measure --compress
 user-package: toolchain  ## Measure: Measure the builds of a package that depends on this one, and its debug build's speed
 	Scripts/user-package
 
-.PHONY: bench bench-etcd bench-python networks fleet brokers limits compression user-package
+.PHONY: bench bench-etcd bench-python bench-requests networks fleet brokers limits compression user-package

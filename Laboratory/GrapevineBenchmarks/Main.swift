@@ -66,7 +66,7 @@ struct Main {
       ("core.codec", CodecBenchmark.report), ("core.path", CodecBenchmark.paths),
       ("core.flood", FloodBenchmark.report),
       ("core.roundTrip", RoundTripBenchmark.report), ("core.direct", AskBenchmark.report),
-      ("core.cluster", ClusterBenchmark.report),
+      ("core.requests", RequestBenchmark.report), ("core.cluster", ClusterBenchmark.report),
       ("core.members", MembersBenchmark.report), ("core.memory", MemoryBenchmark.report),
       ("core.simulator", SimulatorBenchmark.report),
       ("core.tuples.sketch", ReconciliationBenchmark.report),
@@ -156,6 +156,8 @@ struct Main {
       guard try await SealedRoles.play(role, words) else { throw usage }
     case _ where role.hasPrefix("role-direct-"):
       guard try await AskBenchmark.play(role, Array(words)) else { throw usage }
+    case _ where role.hasPrefix("role-requests-"):
+      guard try await RequestBenchmark.play(role, Array(words)) else { throw usage }
     case _ where role.hasPrefix("role-entities-"):
       guard try await EntityRoles.play(role, Array(words)) else { throw usage }
     case _ where role.hasPrefix("role-actors-"):

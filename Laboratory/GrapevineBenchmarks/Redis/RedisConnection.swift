@@ -47,6 +47,13 @@ final class RedisConnection {
     return String(decoding: buffer.prefix(max(0, count)), as: UTF8.self)
   }
 
+  /// Reads once, and returns the number of bytes.
+  func receive() throws -> Int {
+    let count: Int = read(descriptor, &buffer, buffer.count)
+    guard count > 0 else { throw BenchmarkError("a server has closed, or is silent") }
+    return count
+  }
+
   /// Reads exactly so many bytes.
   func skip(_ count: Int) throws {
     var missing: Int = count
