@@ -43,7 +43,7 @@ struct MajorityTests {
 
   private func heal(_ world: OwnerWorld) {
     for member in world.members { member.side = 0 }
-    world.run(90_000) { world.isWhole(hosts: world.members.count { $0.isHost }) && world.isSettled }
+    world.run(90_000) { world.isWhole(hosts: world.members.count { $0.isHost }) && world.runsEachKey }
     world.run(3_000)
   }
 
@@ -85,14 +85,15 @@ struct MajorityTests {
     if world.generator.chance(0.5) { detect(in: world) }
     for _ in 0..<3 { try world.start(clockError: 0, side: 1) }
     detect(in: world)
-    #expect(world.isSettled && world.members.allSatisfy { $0.side == 0 || $0.instances.isEmpty })
+    #expect(world.runsEachKey && world.members.allSatisfy { $0.side == 0 || $0.instances.isEmpty })
     world.leave(minority[0])
     for member in old.filter({ $0.side == 0 }).suffix(2) { world.leave(member) }
     detect(in: world)
     world.run(10_000)
-    #expect(world.isSettled && world.members.allSatisfy { $0.side == 0 || $0.instances.isEmpty })
+    #expect(world.runsEachKey && world.members.allSatisfy { $0.side == 0 || $0.instances.isEmpty })
     heal(world)
-    #expect(world.isSettled && world.findings.overlapAt == nil)
+    #expect(world.runsEachKey && world.findings.overlapAt == nil)
+    #expect(old.allSatisfy { member in minority.contains { $0 === member } || member.notices.isEmpty })
   }
 
   @Test(arguments: ownerSeeds) func `hosts that leave together, or crash one by one, do not stop the rest`(

@@ -90,19 +90,22 @@ struct Majority {
     since former: Set<StableID>, _ node: borrowing Node, now: Instant
   ) {
     let limit: Nanoseconds = node.configuration.membership?.absenceLimit ?? 0
-    let before: [StableID: Instant] = exchange(&removals, with: [:])
+    // A removal is remembered for a while, because hosts that never knew the voter keep announcing it.
+    removals = removals.filter { [roster, hosts] id, at in
+      !hosts.contains(id) && (roster.possible.contains(id) || now.since(at) < 20 * limit)
+    }
     listed = listed.intersection(roster.possible).union(hosts)
     for id in roster.possible.subtracting(hosts) {
-      let status: MemberStatus? = node.formerMember(id)?.status ?? (listed.contains(id) ? .left : nil)
-      guard let status else { continue }
-      listed.insert(id)
-      let wait: Nanoseconds
-      switch status {
-      case .failed: continue
-      case .left: wait = 3 * limit
-      case .alive, .suspect: wait = 20 * limit
+      guard let status = node.formerMember(id)?.status ?? (listed.contains(id) ? .left : nil) else {
+        continue
       }
-      let at: Instant = former.contains(id) ? now : min(before[id] ?? .never, now + wait)
+      listed.insert(id)
+      guard status != .failed else {
+        removals[id] = nil
+        continue
+      }
+      let wait: Nanoseconds = (status == .left ? 3 : 20) * limit
+      let at: Instant = former.contains(id) ? now : min(removals[id] ?? .never, now + wait)
       removals[id] = at
       if now >= at { roster.remove(id) }
     }

@@ -75,7 +75,10 @@ package struct Roster: Codable, Equatable {
   /// - Parameter earlier: The ballot before the merge of the other hosts' rosters, so that this host joins their ballot.
   mutating func propose(_ hosts: Set<StableID>, after earlier: UInt64) {
     guard certain != hosts || possible != hosts || ballot > epoch else { return }
-    if !isProposing { (ballot, isProposing) = (max(ballot, earlier + 1, epoch + 1), true) }
+    // Only a majority proposes to drop failed voters. Its ballot skips ahead, so that it supersedes whatever the minority
+    // has proposed before it noticed the partition.
+    let last: UInt64 = max(earlier, epoch) | (possible.isSubset(of: hosts) ? 0 : 0xffff)
+    if !isProposing { (ballot, isProposing) = (max(ballot, last + 1), true) }
     certain.formIntersection(hosts)
     possible.formUnion(hosts)
   }
