@@ -8,6 +8,8 @@ struct Drain {
   private var waiters: [CheckedContinuation<Void, Never>] = []
   /// The calls that wait for the drain themselves.
   fileprivate var leavers: Set<IncomingKey> = []
+  /// This node's own requests that were in progress when the drain began.
+  fileprivate var requests: [UInt64] = []
   fileprivate let until: Instant
   /// The time in which callers learn that this member is leaving, and when that has passed since the last call.
   private let linger: Nanoseconds
@@ -44,6 +46,7 @@ extension CallRouter {
       isKnown && node.neighbourCount > 0 ? Self.linger + 2 * (node.roundTrips.values.max() ?? 0) : 0
     draining =
       draining ?? Drain(timeout: configuration.drainTimeout, linger: linger, now: MonotonicClock.now())
+    draining?.requests = outgoing.filter(\.value.isRequest).map(\.key)
     if let call { draining?.leavers.insert(call) }
     draining?.add(waiter)
   }
@@ -53,6 +56,7 @@ extension CallRouter {
     guard let (until, quietAt, leavers) = draining.map({ ($0.until, $0.quietAt, $0.leavers) }) else { return }
     var isBusy: Bool =
       now < quietAt || incoming.contains { !$1.size.isWatch && !$1.isCancelled && !leavers.contains($0) }
+    if !isBusy { isBusy = draining?.requests.contains { outgoing[$0] != nil } == true }
     for peer in peers.values where !isBusy { isBusy = peer.isBusy || node.hasUnconfirmedDirect(to: peer.run) }
     if isBusy, now < until { draining?.checkAt = now + Self.drainStep } else { draining?.finish() }
   }

@@ -9,6 +9,8 @@ struct OutgoingCall {
   let packet: Packet
   /// Whether it is for an entity that is ending, which a leaving member waits for.
   let isJoin: Bool
+  /// Whether it is a request to a role, whose reply this node awaits before it leaves.
+  let isRequest: Bool
   /// When it times out; nil once the callee has reported it lost.
   var deadline: Instant?
   let caller: UnsafeContinuation<MessageReader, any Error>

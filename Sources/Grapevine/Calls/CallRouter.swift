@@ -108,11 +108,16 @@ extension CallRouter {
   {
     let number = lastCall.add(1, ordering: .relaxed).newValue
     message.setCall(number)
-    let isJoin: Bool = message.isJoin
+    let (isJoin, isRequest): (Bool, Bool) = (
+      message.isJoin, message.bytes.first == CallMessageKind.request.rawValue
+    )
     let (packet, deadline) = (message.packet(limits), MonotonicClock.now() + timeout.asNanoseconds)
     return try await withTaskCancellationHandler {
       try await withUnsafeThrowingContinuation {
-        start(number, OutgoingCall(run: run, packet: packet, isJoin: isJoin, deadline: deadline, caller: $0))
+        start(
+          number,
+          OutgoingCall(
+            run: run, packet: packet, isJoin: isJoin, isRequest: isRequest, deadline: deadline, caller: $0))
       }
     } onCancel: {
       submit(.cancel(number))

@@ -351,7 +351,7 @@ extension GossipNode {
 
   /// Leaves the cluster gracefully.
   ///
-  /// The node first hands over the keys of its roles, and lets running calls to its actors finish. It then
+  /// The node first hands over the keys of its roles, and lets running requests and calls finish. It then
   /// waits up to `leaveTimeout` to send its queued broadcasts, and as long again for neighbours to receive
   /// the messages that they are missing. Both waits last longer while neighbours make progress. Tuples that
   /// no neighbour has received are replicated within `TupleRules.handoverTimeout`.

@@ -24,7 +24,7 @@ struct RoleRequestTests {
     let node = try await cluster.start(name)
     try await node.role("work").serve { request in
       tally.add(request.text)
-      try await Task.sleep(for: .milliseconds(request.text == "hang" ? 600_000 : 2))
+      try await Task.sleep(for: .milliseconds(["hang": 600_000, "slow": 300][request.text] ?? 2))
       return name
     }
     return node
@@ -122,6 +122,18 @@ struct RoleRequestTests {
         return try await group.reduce(0, +)
       }
       #expect(tally.total == sent && tally.runs.withLock { $0.count } == sent)
+    }
+  }
+
+  @Test func `a caller that leaves first receives the replies to its requests`() async throws {
+    try await withTestCluster(probeInterval: .milliseconds(500)) { cluster in
+      let (caller, tally) = (try await cluster.start("caller"), Tally())
+      _ = try await host("a", in: cluster, tally: tally)
+      let role = try await role(of: caller, hosts: 1)
+      let request = Task { try await role.request("slow") }
+      try await waitFor(1) { tally.total }
+      await caller.leave()
+      #expect(try await request.value.text == "a")
     }
   }
 
