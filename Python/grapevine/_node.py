@@ -315,7 +315,10 @@ class AsyncNode:
     async def owners(
         self, key: str, *, role: str | None = None, count: int = 1, timeout: float | None = TIMEOUT
     ) -> list[str]:
-        """Returns the names of the members that own a key, among those that offer a role."""
+        """Returns the names of the members that own a key, among those that offer a role.
+
+        During a partition, each side names its own members. To guard a cron job, use `grapevine owner`.
+        """
         request: bytes = protocol.request("owner", key, str(count), *[role] if role else [])
         return list((await self._ask(request, timeout, is_long=True))[-1]["owners"])
 

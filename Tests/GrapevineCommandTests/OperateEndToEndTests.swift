@@ -107,7 +107,7 @@ struct OperateEndToEndTests {
     let page = try String(
       contentsOf: Repository.root.appending(path: "Docs/entities-and-jobs.md"), encoding: .utf8)
     let words = try #require(page.firstMatch(of: #/0 3 \* \* \* grapevine (.*) &&/#)).1.split(separator: " ")
-    try #require(words == ["owner", "--role", "db", "--least", "3", "backup"])
+    try #require(words == ["owner", "--role", "db", "backup"])
     func cron(at name: String) throws -> Result {
       try place.run("owner", "--role", "db", "--least", "3", "backup", at: name)
     }

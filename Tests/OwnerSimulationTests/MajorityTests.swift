@@ -12,6 +12,8 @@ struct MajorityTests {
   {
     let world = OwnerWorld(
       seed: seed, latency: (seed % 3 == 0 ? 300 : 10) * OwnerWorld.millisecond, rules: rules)
+    // The check takes most of a run's time.
+    world.checksDeadlines = seed % 3 == 1
     for index in 0..<callers + hosts {
       try world.start(clockError: 0, isHost: index >= callers)
       world.run(world.generator.next() % 300)
@@ -118,14 +120,31 @@ struct MajorityTests {
   @Test(arguments: ownerSeeds) func `all hosts crash and restart, with their old names or with new ones`(
     seed: UInt64
   ) throws {
-    let world = try cluster(seed, hosts: 3)
-    let (old, keepsNames) = (world.members, world.generator.chance(0.5))
+    // A member that survives still has the old records.
+    let keepsNames = seed % 4 != 0
+    let world = try cluster(seed, hosts: 3, callers: seed % 2 == 0 ? 0 : 1)
+    let old = world.members.filter(\.isHost)
     for member in old { world.kill(member) }
     for member in old {
       try world.start(clockError: 0, as: keepsNames ? member : nil)
       world.run(world.generator.next() % 2_000)
     }
-    world.run(30_000) { world.isWhole(hosts: 3) && world.runsEachKey }
+    world.run(60_000) { world.isWhole(hosts: 3) && world.runsEachKey }
+    #expect(world.runsEachKey && world.findings.overlapAt == nil)
+  }
+
+  @Test(arguments: ownerSeeds) func `a host that restarts on the minority side does not make it a majority`(
+    seed: UInt64
+  ) throws {
+    let world = try cluster(seed, hosts: 3)
+    _ = cutOff(1, in: world)
+    detect(in: world)
+    let moved = try #require(world.members.last { $0.side == 0 })
+    world.leave(moved)
+    try world.start(clockError: 0, side: 1, as: moved)
+    world.run(seed % 8 == 0 ? 70_000 : 15_000)
+    #expect(world.runsEachKey)
+    heal(world)
     #expect(world.runsEachKey && world.findings.overlapAt == nil)
   }
 
@@ -149,7 +168,7 @@ struct MajorityTests {
     detect(in: world)
     #expect(world.members.allSatisfy { $0.instances.isEmpty && $0.ownership.lacksQuorum })
     if world.generator.chance(0.5) {
-      try world.start(clockError: 0, as: crashed[0])
+      for member in crashed { try world.start(clockError: 0, as: member) }
     } else {
       for member in crashed {
         try survivor.node.forget(member.node.ownMember!.id, now: world.now, into: &survivor.effects)

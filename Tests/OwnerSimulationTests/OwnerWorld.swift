@@ -64,6 +64,8 @@ final class OwnerWorld {
   var isBlocked: (Member, Member) -> Bool = { _, _ in false }
   /// Whether members learn that they were declared failed. A refutation may overtake that news.
   var reportsVerdicts = true
+  /// Whether every tick checks that no step was due before its deadline.
+  var checksDeadlines = true
   /// The questions of `grapevine owner`; nil for none.
   var cron: OwnerCron?
   /// The database and the updates of the instances; nil for none.
@@ -225,7 +227,7 @@ final class OwnerWorld {
   /// A step without news and before the deadline must change nothing, since a node would not make it.
   private func checkDeadline(of member: Member) {
     // A lost lease is looked at four times a second. The long runs with a store leave this check to the others.
-    guard !member.ownership.isCutOff, store == nil else { return }
+    guard !member.ownership.isCutOff, checksDeadlines, store == nil else { return }
     var copy = member.ownership
     copy.step(member.node, now: now, milliseconds: member.skew + timeOfDay(member))
     let starts = Self.keys.contains { copy.acquire($0, end: {}) != nil }

@@ -20,7 +20,7 @@ extension GossipNode {
   package func owners(of key: String, count: Int, in role: GossipRole, least: Int?) async throws -> [KeyOwner]
   {
     let askedAt: Instant = MonotonicClock.now()
-    try checkLapse(of: role, around: askedAt)
+    try checkLapse(of: role, around: askedAt, least: least)
     guard let least else { return role.owners(of: key, count: count) }
     let question: OwnerQuestion = OwnerQuestion(
       key: key, count: count, least: least, batchTime: role.ownership.withLock { $0.batchTime },
@@ -34,7 +34,7 @@ extension GossipNode {
       try await Task.sleep(for: Self.objectionTime)
       client.roles.accepted = (placement, least, heardAt)
     }
-    try checkLapse(of: role, around: askedAt)
+    try checkLapse(of: role, around: askedAt, least: least)
     return owners
   }
 
@@ -63,8 +63,12 @@ extension GossipNode {
     try await Task.sleep(for: .nanoseconds(min(Self.vouchingPause, end.since(MonotonicClock.now()))))
   }
 
-  private func checkLapse(of role: GossipRole, around instant: Instant) throws(OwnerDoubt) {
-    if role.isPaused || role.ownership.withLock({ $0.hasLapsed(around: instant) }) { throw .lapsed }
+  private func checkLapse(of role: GossipRole, around instant: Instant, least: Int?) throws(OwnerDoubt) {
+    if role.isPaused
+      || role.ownership.withLock({ $0.hasLapsed(around: instant, needsQuorum: least ?? 1 != 1) })
+    {
+      throw .lapsed
+    }
   }
 
   /// Pings the hosts whose answers a question needs, and returns since when enough of them have heard this node.

@@ -43,7 +43,7 @@ extension GossipNode {
 /// look up the owner of a key.
 ///
 /// Ownership is not based on consensus. Two nodes may disagree while a change spreads, and during a partition
-/// each side assigns every key to its own members.
+/// look-ups and requests on each side assign every key to that side's members.
 ///
 /// A role does not hold a strong reference to its node.
 public final class GossipRole: Sendable {

@@ -55,7 +55,7 @@ package enum OwnerDoubt: Error, CustomStringConvertible {
     case .noMajority:
       "it cannot reach a majority of the role's members: look for a partition, restart crashed agents, or run 'grapevine forget --failed' if they are gone for good"
     case .notOffered:
-      "it only serves requests to the role, and so counts no majority: start the agents with --offer"
+      "it serves requests to the role, but was not started with --offer ROLE: add that option, or serve another role"
     case .tooFew(0): "no member offers the role: check its name, or start agents with --offer"
     case .tooFew(let hosts):
       "it knows only \(counted(hosts, "member")) of the role, fewer than --least: look for stopped agents or a partition"

@@ -47,7 +47,8 @@ package struct Ownership {
   private var majority: Majority = Majority()
   /// Whether this host cannot reach its quorum, so that other hosts may soon take over.
   package private(set) var isCutOff: Bool = false
-  private var lapsedAt: Instant?
+  /// When this host was last paused or declared failed, and when it last regained its quorum.
+  private var lapses: (paused: Instant?, cutOff: Instant?) = (nil, nil)
   /// Whether this member has a handler for requests to the role.
   var isServing: Bool = false
   /// The hosts that serve requests, and when the last one stopped.
@@ -112,15 +113,17 @@ package struct Ownership {
   /// Whether this host offers the role, but lacks its quorum.
   package var lacksQuorum: Bool { isOffering && (isCutOff || placement.members.count < rules.leastMembers) }
 
-  /// Returns whether this host was paused or cut off shortly before an instant, or since.
-  package func hasLapsed(around instant: Instant) -> Bool {
-    lapsedAt.map { instant < $0 + Self.lapseTime } ?? false
+  /// Returns whether this host was paused shortly before an instant or since; with a quorum, also whether it was cut off.
+  package func hasLapsed(around instant: Instant, needsQuorum: Bool) -> Bool {
+    [lapses.paused, needsQuorum ? lapses.cutOff : nil].contains {
+      $0.map { instant < $0 + Self.lapseTime } == true
+    }
   }
 
   /// Returns the time since which a majority of the hosts has heard from this one.
   func majorityHeardAt(_ node: borrowing Node, now: Instant) -> Instant {
     guard let own else { return Instant() }
-    return majority.heardAt(own.id, among: placement.members, node, now: now)
+    return majority.heardAt(own, among: placement.members, node, now: now)
   }
 
   /// The time from a change of a record to the step that reads it. Every host answers each view that it reads, and each answer goes to all
@@ -165,8 +168,7 @@ extension Ownership {
     // Others that return to a view from before this offer have left this member out.
     (views, exclusion, lease, hasReportedShortage) = ([], .none, RoleLease(), false)
     (reach, majority, isCutOff) = ((nil, nil), Majority(), false)
-    (generation, takeover) = (generation + 1, Takeover(isUnderWay: true))
-    endAll(asSuperseded: true)
+    beginGeneration(isNewOffer: true)
   }
 
   /// Ends all instances, and then the offer.
@@ -180,9 +182,13 @@ extension Ownership {
   ///
   /// - Parameter introducedAt: When a lone host knows of the hosts that have started meanwhile.
   package mutating func lapse(now: Instant, introducedAt: Instant? = nil) {
-    lapsedAt = now
+    lapses.paused = now
     if isOffering, let introducedAt { stance = .offering(introducedAt: introducedAt) }
-    (generation, takeover) = (generation + 1, Takeover(isUnderWay: false))
+    beginGeneration(isNewOffer: false)
+  }
+
+  private mutating func beginGeneration(isNewOffer: Bool) {
+    (generation, takeover) = (generation + 1, Takeover(isUnderWay: isNewOffer))
     endAll(asSuperseded: true)
   }
 
@@ -234,15 +240,13 @@ extension Ownership {
   package mutating func answer(_ question: OwnerQuestion, _ node: borrowing Node, now: Instant)
     throws(OwnerDoubt) -> KeyPlacement?
   {
-    if question.least == 0, isOffering {
-      guard rules.needsMajority else { throw .notOffered }
-      guard !isCutOff else { throw .noMajority }
-    }
+    guard question.least > 0 || !isCutOff else { throw .noMajority }
     departures.date(by: records, node, now: now)
     let (key, count): (String, Int) = (question.key, question.count)
     let then: KeyPlacement = departures.placement(at: question.askedAt, present: placement)
     let owners: [KeyOwner] = then.owners(of: key, count: count)
     let isOwn: Bool = own.map(owners.contains) ?? false
+    guard question.least > 0 || !isOwn || rules.needsMajority else { throw .notOffered }
     if !isOwn || !takeover.isUnderWay {
       guard then.members.count >= question.least else { throw .tooFew(hosts: then.members.count) }
       guard let own, isOwn else { return isOffering && now < question.newsAt ? nil : then }
@@ -311,7 +315,7 @@ extension Ownership {
     repeat {
       adoptView(now: now)
       guard isOffering, rules.needsMajority, let own, let view = views.last else { continue }
-      majority.follow(records, view: view, own: own.id, isHeard: !lease.isLost, node, now: now)
+      majority.follow(records, view: view, own: Voter(own), isHeard: !lease.isLost, node, now: now)
     } while followQuorum(now: now)
     if isOffering, takeover.isUnderWay, let view = views.last {
       takeover.follow(records, view: view, node, now: now)
@@ -380,7 +384,8 @@ extension Ownership {
   private mutating func followQuorum(now: Instant) -> Bool {
     guard exchange(&isCutOff, with: lease.isLost || !majority.isPresent) != isCutOff else { return false }
     guard isCutOff else {
-      lapse(now: now)
+      lapses.cutOff = now
+      beginGeneration(isNewOffer: false)
       return true
     }
     if !rules.isAdvisory { endAll(asSuperseded: true) }

@@ -75,7 +75,7 @@ extension Notice.Kind {
   public static let hostsUnreachable: Notice.Kind = Notice.Kind("hostsUnreachable") { notice in
     """
     this member cannot reach a majority (or leastMembers) of the hosts of \(notice.quotedName), and has paused \
-    the role: look for a network partition, restart crashed hosts, or run 'grapevine forget --failed' if they \
+    its singleton work: look for a network partition, restart crashed hosts, or run 'grapevine forget --failed' if they \
     are gone for good
     """
   }

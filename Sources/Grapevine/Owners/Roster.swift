@@ -6,6 +6,16 @@
 
 import GrapevineCore
 
+/// One process instance of a host. A host that restarts is a new voter, because it has forgotten what it had agreed to.
+struct Voter: Codable, Hashable, Comparable {
+  let id: StableID
+  let run: MemberID
+
+  init(_ host: KeyOwner) { (id, run) = (host.id, host.run) }
+
+  static func < (left: Voter, right: Voter) -> Bool { (left.id, left.run) < (right.id, right.run) }
+}
+
 /// The voters of a role, including proposed changes.
 package struct Roster: Codable, Equatable {
   /// The ballot of the committed roster. It is 0 until the host has started a roster, or has adopted one.
@@ -15,16 +25,16 @@ package struct Roster: Codable, Equatable {
   /// Whether the host has proposed the hosts of its current view under `ballot`.
   private(set) var isProposing: Bool = false
   /// The voters of the committed roster that no proposal removes. They count for their side of a partition.
-  private var certain: Set<StableID> = []
+  private var certain: Set<Voter> = []
   /// The voters of the committed roster or of any proposal. They count against each side that cannot reach them.
-  private(set) var possible: Set<StableID> = []
+  private(set) var possible: Set<Voter> = []
 
   /// An upper bound for the encoded size, in bytes.
-  var byteCount: Int { 80 + 17 * (certain.count + possible.count) }
+  var byteCount: Int { 80 + 42 * (certain.count + possible.count) }
 
   /// Returns whether some hosts are more than half of the voters, or exactly half including the lowest id.
-  func isMajority(_ side: Set<StableID>) -> Bool {
-    let (present, absent): (Set<StableID>, Set<StableID>) = (
+  func isMajority(_ side: Set<Voter>) -> Bool {
+    let (present, absent): (Set<Voter>, Set<Voter>) = (
       certain.intersection(side), possible.subtracting(side)
     )
     guard let lowestAbsent = absent.min() else { return true }
@@ -34,7 +44,7 @@ package struct Roster: Codable, Equatable {
 
   /// Converts between a roster and its difference from the hosts of a view. Records contain the difference, which is
   /// usually empty.
-  func toggling(_ hosts: Set<StableID>) -> Roster {
+  func toggling(_ hosts: Set<Voter>) -> Roster {
     var roster: Roster = self
     roster.certain.formSymmetricDifference(hosts)
     roster.possible.formSymmetricDifference(hosts)
@@ -56,13 +66,13 @@ package struct Roster: Codable, Equatable {
   }
 
   /// Counts running hosts as voters, until this host has read their roster.
-  mutating func presume(_ hosts: Set<StableID>) {
+  mutating func presume(_ hosts: Set<Voter>) {
     possible.formUnion(hosts)
     certain = possible
   }
 
   /// Removes a voter that cannot be on the other side of a partition.
-  mutating func remove(_ host: StableID) {
+  mutating func remove(_ host: Voter) {
     certain.remove(host)
     possible.remove(host)
   }
@@ -73,7 +83,7 @@ package struct Roster: Codable, Equatable {
   /// Proposes some hosts as the voters, unless they already are.
   ///
   /// - Parameter earlier: The ballot before the merge of the other hosts' rosters, so that this host joins their ballot.
-  mutating func propose(_ hosts: Set<StableID>, after earlier: UInt64) {
+  mutating func propose(_ hosts: Set<Voter>, after earlier: UInt64) {
     guard certain != hosts || possible != hosts || ballot > epoch else { return }
     // Only a majority proposes to drop failed voters. Its ballot skips ahead, so that it supersedes whatever the minority
     // has proposed before it noticed the partition.
@@ -91,7 +101,7 @@ package struct Roster: Codable, Equatable {
   /// Makes some hosts the voters.
   ///
   /// - Parameter earliest: The lowest epoch that the new roster may have.
-  mutating func commit(_ hosts: Set<StableID>, earliest: UInt64 = 0) {
+  mutating func commit(_ hosts: Set<Voter>, earliest: UInt64 = 0) {
     self = Roster(
       epoch: max(ballot, earliest), ballot: max(ballot, earliest), certain: hosts, possible: hosts)
   }

@@ -45,11 +45,18 @@ package enum ForgetCommand {
     }
     guard arguments.operands.isEmpty else { throw table.failure("MEMBER and --failed cannot be combined") }
     var (failed, code): ([String], Int32) = ([], ExitCode.success)
+    var suspects: Int = 0
     code = call.run(("members", []), patience: patience, isSilent: true) { line, _ in
       if line["status"]?.text == "failed", let id = line["id"]?.text { failed.append(id) }
+      if line["status"]?.text == "suspect" { suspects += 1 }
       return (nil, ExitCode.success)
     }
     guard code == ExitCode.success else { return code }
+    if suspects > 0 {
+      Standard.error(
+        "grapevine forget: suspected members (\(suspects)) cannot be forgotten yet: retry when they have failed, in up to 30 s\n"
+      )
+    }
     guard !failed.isEmpty else {
       Standard.error("grapevine forget: no member has failed\n")
       return ExitCode.nothing

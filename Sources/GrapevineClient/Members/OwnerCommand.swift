@@ -26,11 +26,11 @@ package enum OwnerCommand {
     operands: [Operand(name: "KEY", help: "Any text, such as the name of a job")],
     notes: """
       Keys are distributed evenly among the agents started with --offer ROLE. A key moves only when its
-      owner joins or leaves. The command waits a few round trips for ownership changes, and its result
-      applies to the moment of the request. During a partition, it fails on the minority side. If an owner
-      is killed, its keys have no owner until the failure is detected. An agent that was paused or cut off
-      for over 3 s reports no owner for 5 s. If half of the agents crash at once, the command may fail
-      until they return or you run 'grapevine forget --failed'.
+      owner leaves or fails, or a new agent takes it over. The command waits a few round trips for ownership
+      changes, and its result applies to the moment of the request. During a partition, it fails on the
+      minority side. If an owner is killed, its keys have no owner until the failure is detected. An agent
+      that was paused or cut off for over 3 s reports no owner for 5 s. If half of the agents crash at
+      once, the command may fail until they return or you run 'grapevine forget --failed'.
       """,
     exitCodes: [
       (ExitCode.success, "the agent is the owner"),

@@ -80,6 +80,8 @@ struct OwnerQuestionTests {
     }
     #expect(doubt?.description == OwnerDoubt.lapsed.description)
     let instants = [askedAt, MonotonicClock.now() + 5_000_000_000]
-    #expect(owner.role.ownership.withLock { instants.map($0.hasLapsed) } == [true, false])
+    #expect(
+      owner.role.ownership.withLock { role in instants.map { role.hasLapsed(around: $0, needsQuorum: false) }
+      } == [true, false])
   }
 }
