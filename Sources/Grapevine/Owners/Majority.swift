@@ -71,7 +71,9 @@ struct Majority {
       roster = Roster()
     }
     isPresent = roster.isMajority(hosts)
-    if roster.epoch > 0, isPresent, isHeard {
+    // A host that can see a later roster waits until it can read that one, rather than propose changes to its own.
+    let isLatest: Bool = offers.allSatisfy { $0.record.roster?.epoch ?? 0 <= roster.epoch }
+    if roster.epoch > 0, isLatest, isPresent, isHeard {
       roster.propose(hosts, after: ballot)
       // A host with a fixed quorum has no roster, so its view counts as its proposal.
       let proposers: [Voter] = confirmers.filter { $0.roster.map(roster.isJoined) ?? true }.map(\.id)
