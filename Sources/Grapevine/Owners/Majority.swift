@@ -65,6 +65,15 @@ struct Majority {
       }
       roster.presume(Set(running.map { Voter($0.owner) }))
     }
+    // A new host cannot judge the inherited voters that it has never met, so it follows any host that has removed them.
+    for voter in roster.possible.subtracting(hosts)
+    where roster.epoch > 0 && node.formerMember(voter.id) == nil {
+      if confirmers.contains(where: {
+        $0.roster?.epoch == roster.epoch && $0.roster?.possible.contains(voter) == false
+      }) {
+        roster.remove(voter)
+      }
+    }
     removeDeparted(since: former, node, now: now)
     // A role's only host has failed before it noticed its replacement. Nobody is left who could admit the new host.
     if roster.epoch == 0, roster.possible.count == 1, roster.possible.isDisjoint(with: hosts) {
