@@ -187,7 +187,7 @@ struct MajorityTests {
       world.run(2_000 + world.generator.next() % 14_000)
     }
     heal(world)
-    #expect(world.isSettled && world.findings.overlapAt == nil)
+    #expect(world.runsEachKey && world.findings.overlapAt == nil)
   }
 
   @Test(arguments: ownerSeeds) func `a cron line runs once through a partition and its end`(seed: UInt64)

@@ -315,7 +315,12 @@ extension Ownership {
     repeat {
       adoptView(now: now)
       guard isOffering, rules.needsMajority, let own, let view = views.last else { continue }
+      let wasConfirmed: Bool = majority.isConfirmed
       majority.follow(records, view: view, own: Voter(own), isHeard: !lease.isLost, node, now: now)
+      // Hosts that confirm a view only after the timeout have just begun to end their instances.
+      if majority.isConfirmed, !wasConfirmed, waitsUntil == .never {
+        waitsUntil = now + rules.handoverTimeout.asNanoseconds
+      }
     } while followQuorum(now: now)
     if isOffering, takeover.isUnderWay, let view = views.last {
       takeover.follow(records, view: view, node, now: now)
