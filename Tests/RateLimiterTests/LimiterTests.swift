@@ -25,7 +25,9 @@ struct LimiterTests {
 
   @Test func `members share a limit for each key and window`() async throws {
     try await withTestCluster { cluster in
-      let (one, two): (Limiter, Limiter) = (try await start("a", in: cluster), try await start("b", in: cluster))
+      let (one, two): (Limiter, Limiter) = (
+        try await start("a", in: cluster), try await start("b", in: cluster)
+      )
       #expect(try await one.admit("ann/phone", at: time))
       #expect(try await admitted(of: 6, by: one) == 6)
       try await waitFor(6) { await two.count("ann", at: time) }
@@ -38,7 +40,9 @@ struct LimiterTests {
 
   @Test func `the count of a crashed member still applies at its replacement`() async throws {
     try await withTestCluster { cluster in
-      let (one, two): (Limiter, Limiter) = (try await start("a", in: cluster), try await start("b", in: cluster))
+      let (one, two): (Limiter, Limiter) = (
+        try await start("a", in: cluster), try await start("b", in: cluster)
+      )
       #expect(try await admitted(of: 7, by: two) == 7)
       try await waitFor(7) { await one.count("ann", at: time) }
       await cluster.crash(two.node)
@@ -49,9 +53,13 @@ struct LimiterTests {
     }
   }
 
-  @Test func `each side of a partition admits the rest of the limit, and the counts add up afterwards`() async throws {
+  @Test func `each side of a partition admits the rest of the limit, and the counts add up afterwards`()
+    async throws
+  {
     try await withTestCluster { cluster in
-      let (one, two): (Limiter, Limiter) = (try await start("a", in: cluster), try await start("b", in: cluster))
+      let (one, two): (Limiter, Limiter) = (
+        try await start("a", in: cluster), try await start("b", in: cluster)
+      )
       #expect(try await admitted(of: 4, by: one) == 4)
       try await waitFor(4) { await two.count("ann", at: time) }
       cluster.partition([two.node])

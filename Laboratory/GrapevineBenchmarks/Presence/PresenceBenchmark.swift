@@ -21,8 +21,12 @@ enum PresenceBenchmark {
     }
     for (index, step) in steps.enumerated() {
       let times: [Double] = own.map { $0[index] }
-      report.add(Row("core.presence.\(step)", times, "µs", note: step == "list" ? "for a room" : "until both members agree"))
-      report.add(.ratio("core.presence.\(step).redis", times, other.map { $0[index] }, note: "of Redis' time"))
+      report.add(
+        Row(
+          "core.presence.\(step)", times, "µs",
+          note: step == "list" ? "for a room" : "until both members agree"))
+      report.add(
+        .ratio("core.presence.\(step).redis", times, other.map { $0[index] }, note: "of Redis' time"))
     }
   }
 
@@ -39,7 +43,8 @@ enum PresenceBenchmark {
     var tracked: [GossipNode.Presence.Connection] = []
     var start: Instant = MonotonicClock.now()
     for number in 0..<connections {
-      tracked.append(try await writer.presence(room(number)).track(user(number), metadata: ["status": "here"]))
+      tracked.append(
+        try await writer.presence(room(number)).track(user(number), metadata: ["status": "here"]))
     }
     try await wait(until: reader, has: connections)
     let track: Double = lap(&start, count: connections)

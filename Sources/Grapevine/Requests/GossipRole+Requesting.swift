@@ -28,7 +28,9 @@ extension GossipRole {
     _ content: some MessageContent, key: String? = nil, within time: Duration = .seconds(30)
   ) async throws -> MemberAnswer {
     let deadline: Instant = MonotonicClock.now() + time.asNanoseconds
-    guard let router = try? await connectRouter() else { throw RequestError.refused(reason: notConnectedText) }
+    guard let router = try? await connectRouter() else {
+      throw RequestError.refused(reason: notConnectedText)
+    }
     var message: MessageWriter = MessageWriter(.request)
     message.write(name)
     message.write(UInt8(key == nil ? 0 : 1))
@@ -51,7 +53,8 @@ extension GossipRole {
   ///
   /// - Throws: The same errors, and `RequestError.handlerFailed` if the reply has another type.
   public nonisolated(nonsending) func request<Reply: GossipMessage>(
-    _ content: some MessageContent, key: String? = nil, within time: Duration = .seconds(30), as type: Reply.Type
+    _ content: some MessageContent, key: String? = nil, within time: Duration = .seconds(30),
+    as type: Reply.Type
   ) async throws -> Reply {
     let answer: MemberAnswer = try await request(content, key: key, within: time)
     let reply: Reply?
@@ -68,10 +71,14 @@ extension GossipRole {
   }
 
   /// Pauses briefly if a server may be about to appear, and throws otherwise.
-  private nonisolated(nonsending) func waitForServer(refusedAt: Instant?, until deadline: Instant) async throws {
+  private nonisolated(nonsending) func waitForServer(refusedAt: Instant?, until deadline: Instant)
+    async throws
+  {
     let (lifecycle, isReady): (Lifecycle?, Bool?) = (await owningNode?.lifecycle, await owningNode?.isReady)
     let now: Instant = MonotonicClock.now()
-    let (isServed, servedUntil): (Bool, Instant?) = ownership.withLock { (!$0.servers.members.isEmpty, $0.servedUntil) }
+    let (isServed, servedUntil): (Bool, Instant?) = ownership.withLock {
+      (!$0.servers.members.isEmpty, $0.servedUntil)
+    }
     guard !hasEnded, lifecycle != nil, lifecycle != .initialized, isReady == true || now < deadline else {
       throw RequestError.refused(reason: notConnectedText)
     }

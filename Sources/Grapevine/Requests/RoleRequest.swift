@@ -37,7 +37,8 @@ extension GossipRole {
         "nobody serves the role \(role.debugDescription): check its name, start a server, or look for a network partition"
       case .refused(let reason): "the request has not run: \(reason)"
       case .timedOut: "no reply arrived in time, but the request may have run: retry if that is harmless"
-      case .hostLost: "the host failed before it replied, but the request may have run: retry if that is harmless"
+      case .hostLost:
+        "the host failed before it replied, but the request may have run: retry if that is harmless"
       case .handlerFailed(let reason): "the handler failed: \(reason)"
       }
     }
@@ -50,7 +51,8 @@ extension GossipRole.RequestError {
     case .timedOut: self = .timedOut
     case .memberGone, .unknownActor, .unknownTarget: self = .hostLost
     case .notConnected: self = failure.wasSent ? .hostLost : .refused(reason: notConnectedText)
-    case .overloaded: self = .refused(reason: "too many requests are in progress \(failure.detail): retry later")
+    case .overloaded:
+      self = .refused(reason: "too many requests are in progress \(failure.detail): retry later")
     case .tooLarge: self = .refused(reason: "it has \(failure.detail)")
     case .badArguments, .unknownType: self = .refused(reason: failure.detail)
     case .badResult: self = .handlerFailed(reason: "its reply has \(failure.detail)")
@@ -115,7 +117,8 @@ extension MessageReader {
   /// Reads the content of a request or a reply.
   package mutating func readContent() throws(MalformedMessage) -> EncodedMessage {
     let (isTagged, length): (Bool, UInt32) = (try read(UInt8.self) != 0, try read(UInt32.self))
-    guard let bytes = length == MessageWriter.attachmentMark ? attachment : Array(try read(count: Int(length)))
+    guard
+      let bytes = length == MessageWriter.attachmentMark ? attachment : Array(try read(count: Int(length)))
     else { throw MalformedMessage() }
     return EncodedMessage(bytes, isTagged: isTagged)
   }
