@@ -123,7 +123,12 @@ package struct Ownership {
   /// Returns the time since which a majority of the hosts has heard from this one.
   func majorityHeardAt(_ node: borrowing Node, now: Instant) -> Instant {
     guard let own else { return Instant() }
-    return majority.heardAt(own, among: placement.members, node, now: now)
+    // A host with a later roster may count towards a majority that this host does not know about yet.
+    let epoch: UInt64 = majority.announcement.epoch
+    let hosts: [KeyOwner] = placement.members.filter {
+      epoch == 0 || records.entries[$0.run]?.record.roster?.epoch ?? 0 <= epoch
+    }
+    return majority.heardAt(own, among: hosts, node, now: now)
   }
 
   /// The time from a change of a record to the step that reads it. Every host answers each view that it reads, and each answer goes to all
