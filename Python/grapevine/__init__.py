@@ -281,7 +281,10 @@ class Node:
     def owners(
         self, key: str, *, role: str | None = None, count: int = 1, timeout: float | None = TIMEOUT
     ) -> list[str]:
-        """Returns the names of the members that own a key, among those that offer a role."""
+        """Returns the names of the members that own a key, among those that offer a role.
+
+        During a partition, each side names its own members. To guard a cron job, use `grapevine owner`.
+        """
         return finish(self._inner.owners(key, role=role, count=count, timeout=timeout))
 
     @property

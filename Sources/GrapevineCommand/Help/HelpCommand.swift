@@ -61,7 +61,8 @@ enum HelpCommand {
     ),
     (ExitCode.broken, "partial success: some messages were not delivered, or some members did not reply"),
     (ExitCode.nothing, "the requested item, such as a tuple or a member, does not exist"),
-    (ExitCode.condition, "the condition of a write was not met, and nothing was written"),
+    (ExitCode.condition, "nothing was done: the condition of a write was not met, or a request was refused"),
+    (ExitCode.handlerFailed, "the handler of a request failed"),
     (ExitCode.usage, "invalid command line"),
     (ExitCode.interrupted, "interrupted by a second signal"),
   ]
