@@ -123,10 +123,10 @@ package struct Ownership {
   /// Returns the time since which a majority of the hosts has heard from this one.
   func majorityHeardAt(_ node: borrowing Node, now: Instant) -> Instant {
     guard let own else { return Instant() }
-    // A host with a later roster may count towards a majority that this host does not know about yet.
-    let epoch: UInt64 = majority.announcement.epoch
+    // A host with a roster that this host has not even proposed may count towards a majority that this host does not know.
+    let ballot: UInt64 = majority.announcement.ballot
     let hosts: [KeyOwner] = placement.members.filter {
-      epoch == 0 || records.entries[$0.run]?.record.roster?.epoch ?? 0 <= epoch
+      ballot == 0 || records.entries[$0.run]?.record.roster?.epoch ?? 0 <= ballot
     }
     return majority.heardAt(own, among: hosts, node, now: now)
   }
