@@ -8,8 +8,15 @@
 // the limiter never rejects a request within the limit, but each side of a partition may use up all that
 // remained of the limit when the partition began, and the whole limit in later windows.
 
-import Foundation
 import Grapevine
+
+#if canImport(Glibc)
+  import Glibc
+#elseif canImport(Musl)
+  import Musl
+#elseif canImport(Darwin)
+  import Darwin
+#endif
 
 struct Limiter: Sendable {
   let node: GossipNode
@@ -21,7 +28,7 @@ struct Limiter: Sendable {
   /// Counts a request and returns true, or returns false if the key has used up its limit.
   ///
   /// - Throws: `TupleError`, for example if the key is longer than about 200 bytes or the map is full.
-  func admit(_ key: String, at time: Date = Date()) async throws -> Bool {
+  func admit(_ key: String, at time: Int = Limiter.now) async throws -> Bool {
     let prefix: String = prefix(of: key, at: time)
     let ownKey: TupleKey = "\(prefix)\(node.identity)"
     while true {
@@ -40,13 +47,16 @@ struct Limiter: Sendable {
   }
 
   /// Returns the admitted requests of the current window that this member knows of.
-  func count(_ key: String, at time: Date = Date()) async -> Int {
+  func count(_ key: String, at time: Int = Limiter.now) async -> Int {
     sum(await node.tuples.all(prefix: TupleKey(prefix(of: key, at: time))))
   }
 
+  /// The time of day, in seconds since 1970.
+  static var now: Int { time(nil) }
+
   /// The key's length keeps the counts of "a/b" out of the prefix of "a".
-  private func prefix(of key: String, at time: Date) -> String {
-    "rate/\(windowSeconds)/\(Int(time.timeIntervalSince1970) / windowSeconds)/\(key.utf8.count)/\(key)/"
+  private func prefix(of key: String, at time: Int) -> String {
+    "rate/\(windowSeconds)/\(time / windowSeconds)/\(key.utf8.count)/\(key)/"
   }
 
   private func sum(_ counts: [Tuple]) -> Int { counts.reduce(0) { $0 + (Int($1.text ?? "") ?? 0) } }

@@ -1,6 +1,5 @@
 // The guarantees of Examples/RateLimiter.
 
-import Foundation
 import Grapevine
 import GrapevineTesting
 import Testing
@@ -9,7 +8,7 @@ import Testing
 
 struct LimiterTests {
   /// The start of a window. A fixed time keeps a test from crossing into the next window.
-  private let time: Date = Date(timeIntervalSince1970: 6_000)
+  private let time: Int = 6_000
 
   private func start(_ name: String, in cluster: TestCluster) async throws -> Limiter {
     Limiter(node: try await cluster.start(name), limit: 10, windowSeconds: 600)
