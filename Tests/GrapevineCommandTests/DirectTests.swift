@@ -150,6 +150,7 @@ struct ShellCallTests {
     let call: ShellCall = ShellCall(
       command: "sleep 1000 & echo $! > \(directory.file("pid")); exec >&-; wait",
       timeout: isCancelled ? 1_000_000_000_000 : 4_000_000_000)
+    let start: ContinuousClock.Instant = .now
     let task: Task<ShellCall.Output, any Error> = Task { try await call.output(for: []) }
     try #require(await eventually { (try? directory.text("pid"))?.hasSuffix("\n") == true })
     if isCancelled { task.cancel() }
@@ -160,6 +161,7 @@ struct ShellCallTests {
     let grandchild = try #require(Int32(text.trimmingCharacters(in: .whitespacesAndNewlines)))
     // The process that inherits it may take a moment to notice.
     #expect(await eventually { Self.hasEnded(grandchild) })
+    #expect(start.duration(to: .now) < .seconds(60))
   }
 
   /// Whether a process is gone, or dead and not yet waited for.
